@@ -47,6 +47,7 @@ def end_early(clip, n_frames):
     return replace(clip, pose=replace(clip.pose, traits=traits))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "refine", [flowpose.refine_pose, lambda clip: filter_pose(clip, FilterSettings())]
 )
@@ -75,6 +76,7 @@ def test_a_shot_of_one_frame_keeps_its_estimate():
     assert np.isfinite(flowpose.Person(clip, pose).joints_world[:, :14]).all()
 
 
+@pytest.mark.slow
 def test_the_flow_across_a_cut_changes_no_score(clip, flows):
     def evaluate(fields):
         return flowpose.evaluate(clip, clip.pose, flows=fields, true_flows=flows).loc["refined"]
@@ -84,6 +86,7 @@ def test_the_flow_across_a_cut_changes_no_score(clip, flows):
     assert evaluate(spoil(flows, CUT))["epe_everywhere_px"] > 1
 
 
+@pytest.mark.slow
 def test_the_acceleration_is_that_within_the_shots(clip):
     shots = make_clip(ROWS[:CUT], []), make_clip(ROWS[CUT:], [])
     whole, *alone = (
@@ -93,6 +96,7 @@ def test_the_acceleration_is_that_within_the_shots(clip):
     assert whole == pytest.approx(np.average(alone, weights=[8, 10]), rel=1e-4)
 
 
+@pytest.mark.slow
 def test_the_papers_energy_joins_no_frames_across_a_cut(clip, flows):
     energy = PaperEnergy(clip, flows)
     residuals = energy.residuals(energy.initial_joints[5:], energy.initial_camera[5:], start=5)
@@ -101,6 +105,7 @@ def test_the_papers_energy_joins_no_frames_across_a_cut(clip, flows):
         assert is_zero.nonzero().ravel().tolist() == [CUT - 1 - 5]
 
 
+@pytest.mark.slow
 def test_no_pair_across_a_cut_or_after_the_end_is_trained_on(clip, flows, monkeypatch):
     plans, train = [], finetuning.train
     monkeypatch.setattr(finetuning, "train", lambda *args: plans.append(args[1]) or train(*args))
@@ -109,6 +114,7 @@ def test_no_pair_across_a_cut_or_after_the_end_is_trained_on(clip, flows, monkey
     assert sorted(plans[0].order) == [*range(CUT - 1), *range(CUT, 17)]
 
 
+@pytest.mark.slow
 def test_frames_after_the_end_of_the_estimates_are_not_scored():
     clip, truth = make_clip(np.arange(20), []), JOINTS[:20]
     short, part = end_early(clip, 8), make_clip(np.arange(12), [])

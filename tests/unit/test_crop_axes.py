@@ -35,6 +35,7 @@ def clip():
     return make_clip()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("origin", [0, HIPS, [0, 0.5, 0.2]], ids=["hips", "camera", "chest"])
 def test_an_exact_pose_has_no_error_wherever_its_origin_is(origin):
     clip = make_clip(IN_CROP + origin)
@@ -57,6 +58,7 @@ def test_the_filter_scores_as_with_a_pose_in_the_cameras_axes(clip):
     assert crop["mpjpe_reference"] > crop["mpjpe_mm"] + 20
 
 
+@pytest.mark.slow
 def test_the_papers_pose_is_turned_and_keeps_its_own_projection(clip):
     flows = np.zeros((len(TRUE) - 1, *clip.frames[0].shape[:2], 2), np.float32)
     pose = flowpose.steps.refine_pose_paper(clip, flows, refinement={"steps": 1})
@@ -66,6 +68,7 @@ def test_the_papers_pose_is_turned_and_keeps_its_own_projection(clip):
     assert flowpose.steps.mpjpe(pose.joints_3d, TRUE).mean() < 5
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("axes", ["crop", "camera"])
 def test_the_guided_pose_has_no_error_in_the_authors_protocol(axes):
     clip = make_clip(IN_CROP if axes == "crop" else TRUE - HIPS, axes)
@@ -91,6 +94,7 @@ def test_pixels_that_a_user_has_changed_reach_the_steps(clip):
     np.testing.assert_array_equal(pose.crop_axes.joints_3d, clip.pose.crop_axes.joints_3d)
 
 
+@pytest.mark.slow
 def test_unstated_axes_are_asked_for_only_if_the_labels_contradict_the_cameras():
     clip = make_clip(TRUE - HIPS, None)
     assert evaluate(clip, clip.pose)["mpjpe_mm"].max() < 0.01

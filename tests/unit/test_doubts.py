@@ -105,6 +105,7 @@ def test_a_close_up_of_the_face_is_not_refused():
     assert check_joint_order(replace(person, confidence=confidence, joints_2d=joints)) is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("keys", [{"start": 20}, {"crop": [0, 0, 300, 230]}, {"max_side": 300}])
 def test_a_pose_of_another_clip_is_refused(clip, keys):
     other = flowpose.refine_pose(make_clip(**keys))
@@ -113,6 +114,7 @@ def test_a_pose_of_another_clip_is_refused(clip, keys):
             function(clip, other)
 
 
+@pytest.mark.slow
 def test_another_estimate_of_the_same_frames_and_a_pose_of_arrays_are_accepted(clip):
     other = flowpose.refine_pose(make_clip(joints_3d=1.1 * JOINTS[:T]))
     built = flowpose.Pose(other.joints_3d, other.root_translation, other.joints_2d)
@@ -149,6 +151,7 @@ def test_a_sound_pose_with_a_known_size_has_no_mark(clip):
         assert not (person.metres_guessed or person.path_unknown.any() or list_doubts(person))
 
 
+@pytest.mark.slow
 def test_each_step_returns_the_doubts_of_a_wrong_flow_and_the_initial_estimate_has_none(clip):
     right = flowpose.steps.estimate_flow(clip)
     wrong = -3 * np.asarray(right)
@@ -165,6 +168,7 @@ def test_each_step_returns_the_doubts_of_a_wrong_flow_and_the_initial_estimate_h
     assert not (clip.doubts or right.doubts or flowpose.refine_pose(clip, right).doubts)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("shift", "expected"), [(0, ""), (1, "later"), (-1, "earlier")])
 def test_shifted_keypoints_are_a_doubt_with_labels_and_without(tmp_path, shift, expected):
     rows, file = slice(1, T + 1), tmp_path / "pose.npz"

@@ -49,6 +49,7 @@ def test_a_users_wait_policy_is_not_overridden_by_a_spin_count(own):
     }
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="only there, PyTorch has GNU's OpenMP")
 @pytest.mark.parametrize(
     ("own", "spins"), [({}, DEFAULTS["GOMP_SPINCOUNT"]), ({"OMP_WAIT_POLICY": "passive"}, "0")]

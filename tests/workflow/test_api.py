@@ -119,6 +119,7 @@ PARTS = {
     "refinements": {"brief": {"steps": 20}},
 }
 PAPER = {"algorithm": "paper", "refinement": "brief"}
+SLOW = pytest.mark.slow
 
 
 @pytest.fixture(scope="module")
@@ -133,37 +134,45 @@ def toy(tmp_path_factory):
     return project
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("method", "folder", "pose", "flow"),
     [
-        ({"algorithm": "filter"}, "filter/own.gaussian", "pose.h5", None),
-        (
+        pytest.param(
+            {"algorithm": "filter"}, "filter/own.gaussian", "pose.h5", None, id="filter", marks=SLOW
+        ),
+        pytest.param(
             {"algorithm": "guided", "flow": "small", "refinement": "guided"},
             "guided/own.small.guided",
             "pose_1.h5",
             "small/flow_1.h5",
+            id="guided",
+            marks=SLOW,
         ),
-        (
+        pytest.param(
             PAPER | {"flow": "small", "finetuning": "short"},
             "paper/own.small.short/brief",
             "pose_1.h5",
             "flow_2.h5",
+            id="paper",
+            marks=SLOW,
         ),
-        (
+        # The quick tests finetune in the exact mode here, and in the fast mode in the toy project.
+        pytest.param(
             PAPER | {"flow": "whole", "finetuning": "full", "cycles": 1},
             "paper/own.whole.full",
             "brief/pose_1.h5",
             "flow_1.h5",
+            id="exact paper",
         ),
-        (
+        pytest.param(
             PAPER | {"flow": "dis", "finetuning": "none"},
             ".",
             "paper/own.dis.none/brief/pose_1.h5",
             "flows/dis/flow_0.h5",
+            id="paper without finetuning",
+            marks=SLOW,
         ),
     ],
-    ids=["filter", "guided", "paper", "exact paper", "paper without finetuning"],
 )
 def test_each_algorithm_agrees_with_the_workflow(toy, monkeypatch, method, folder, pose, flow):
     monkeypatch.chdir(toy.folder)
@@ -235,6 +244,7 @@ def test_the_command_gives_the_results_of_the_api_without_pytorch_and_snakemake(
     np.testing.assert_array_equal(cv2.readOpticalFlow("out/cam01/flo/000002_000003.flo"), flows[2])
 
 
+@pytest.mark.slow
 def test_the_uncertain_angles_are_those_of_the_exported_file(demo, tmp_path):
     result = flowpose.Person(demo["clip"], demo["pose"])
     result.save(tmp_path / "pose.npz")
@@ -247,6 +257,7 @@ def test_the_uncertain_angles_are_those_of_the_exported_file(demo, tmp_path):
     assert left_out.equals(result.angles.isna() | result.uncertain)
 
 
+@pytest.mark.slow
 def test_the_adapted_flow_follows_the_true_joints_better(demo):
     clip, flows = demo["clip"], demo["flows"]
     truth = read_multiview(ROOT / "resources/demo/multiview.npz", "cam01")
@@ -258,6 +269,7 @@ def test_the_adapted_flow_follows_the_true_joints_better(demo):
     assert after < 0.7 * before
 
 
+@pytest.mark.slow
 def test_flows_of_another_estimator_need_no_forward_backward_errors(demo):
     flows = np.asarray(demo["flows"])
     pose = flowpose.refine_pose(demo["clip"], flows)
@@ -265,6 +277,7 @@ def test_flows_of_another_estimator_need_no_forward_backward_errors(demo):
     assert len(flowpose.steps.adapt_flow(demo["clip"], flows, pose)) == len(flows)
 
 
+@pytest.mark.slow
 def test_a_result_is_saved_in_the_format_of_its_suffix(demo):
     result = flowpose.Person(demo["clip"], demo["pose"])
     result.save("pose.npz")
@@ -278,6 +291,7 @@ def test_a_result_is_saved_in_the_format_of_its_suffix(demo):
         result.save("pose.xlsx")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("call", "message"),
     [
@@ -301,6 +315,7 @@ def test_wrong_arguments_are_named(demo, call, message):
         call(demo)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "message"), [("raft_small", ".weights: .*raft_small"), ("folder:a", ": .*folder")]
 )

@@ -173,7 +173,6 @@ def test_a_finetuning_needs_no_temporary_folder_and_gets_more_time_in_its_second
     assert re.findall(r"runtime=(\d+)", run.text) == ["12", "24"]
 
 
-@pytest.mark.release
 def test_the_ablation_of_the_papers_terms_shares_the_first_finetuning(h36m):
     """Five rows repeat the second finetuning, and four both. The control has only the first."""
     project = Project(h36m.folder, [H36M, "config/ablation_paper.yaml"])

@@ -127,6 +127,7 @@ def test_the_real_recording_runs_rows_of_the_whole_data_set():
     assert all(row in whole for row in sample)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("more", [[], ["--forcerun", "all", "results/h36m/cycles.png"]])
 def test_all_missing_licensed_files_are_named_by_the_planning(folder, more):
     failed = run(folder, PAPER, *more, "-n")
@@ -147,6 +148,7 @@ def test_all_missing_licensed_files_are_named_by_the_planning(folder, more):
     }
 
 
+@pytest.mark.slow
 def test_the_demo_lists_the_rules_of_the_paper_and_says_what_they_need(folder):
     listed = run(folder, "--list-rules").text.split()
     assert {"prepare_videopose3d_npz", "fetch_metro", "fetch_dcpose"} <= set(listed)

@@ -108,6 +108,7 @@ def in_workflow(finished_scene):
     return finished_scene.read_table().set_index("method").rename({"guided": "refined"})
 
 
+@pytest.mark.slow
 def test_the_crop_zooms_and_the_camera_turns(clip, pose):
     scales = clip.header.scales[:, 0]
     assert scales[0] > 1.15 * scales[-1]

@@ -38,6 +38,7 @@ def test_every_row_gives_the_numbers_of_the_table(finished):
     torch.testing.assert_close(paper.network.state_dict(), torch.load(path))
 
 
+@pytest.mark.slow
 def test_a_result_is_exported_and_improved_with_its_video(finished, tmp_path):
     result = flowpose.load(finished.folder / "results/toy")["right"]["paper"]
     result.flows.save(tmp_path / "flo", "flo")
@@ -46,6 +47,7 @@ def test_a_result_is_exported_and_improved_with_its_video(finished, tmp_path):
     assert flowpose.steps.adapt_flow(result.clip, result.flows, result.pose).has_pose.all()
 
 
+@pytest.mark.slow
 def test_a_running_study_offers_what_is_finished_and_current(project):
     folder = project.folder / "results/toy"
     next(folder.glob("right/scores/guided*.h5")).unlink()
@@ -64,6 +66,7 @@ def test_a_running_study_offers_what_is_finished_and_current(project):
         _ = results["paper"].flows
 
 
+@pytest.mark.slow
 def test_scores_outlive_their_flows_but_not_their_settings(project):
     folder = project.folder / "results/toy"
     table, before = flowpose.load(folder).table, flowpose.load(folder)["right"]["paper"]
@@ -111,6 +114,7 @@ def test_a_sweep_has_a_row_for_each_value_and_a_result_for_each_seed(project):
     assert not np.array_equal(result.flows[0], result.seeds[1].flows[0])
 
 
+@pytest.mark.slow
 def test_the_tutorial_runs(finished, tmp_path, monkeypatch):
     page = (ROOT / "docs/tutorials/experiments.md").read_text()
     code = "\n".join(re.findall("(?s)```python\n(.*?)```", page))

@@ -43,6 +43,7 @@ def machine(project):
     return has
 
 
+@pytest.mark.slow
 def test_the_memory_follows_from_the_size_that_the_frames_job_has_noted(project):
     size = project.folder / "results" / "toy" / "right" / ".frames.size"
     assert size.read_text() == "128 128 5\n"

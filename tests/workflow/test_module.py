@@ -127,7 +127,6 @@ def test_the_demo_is_found_from_any_folder(tmp_path):
     assert list(tmp_path.glob("[!.]*")) == []
 
 
-@pytest.mark.release
 def test_rules_with_a_prefix_keep_their_time_limits_and_can_be_grouped(finished, tmp_path):
     folder = without_sources(finished, tmp_path / "user", "profiles")
     project = deploy(folder, repr(str(SNAKEFILE)), CONFIG)

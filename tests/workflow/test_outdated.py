@@ -5,6 +5,8 @@ import shlex
 import pytest
 from toy import TABLE
 
+pytestmark = pytest.mark.slow
+
 TOY = "results/toy"
 FIGURES = ["figure.png", "figure.pdf", "cycles.png", "right/cycles.png", "Walking 1/cycles.png"]
 
@@ -14,7 +16,6 @@ def list_outdated(project):
     return {str(path.relative_to(project.folder / TOY)).replace("outdated/", "") for path in paths}
 
 
-@pytest.mark.slow
 def test_only_the_outdated_files_are_moved_and_the_printed_command_makes_them_again(project):
     exports = ["right/pose.csv", "right/methods/filter/pose.csv", "right/flow/flo"]
     assert project.snakemake(target=[f"{TOY}/{name}" for name in exports]).ok
@@ -47,7 +48,6 @@ def test_only_the_outdated_files_are_moved_and_the_printed_command_makes_them_ag
     assert project.planned(*options, target=targets) == {"check_export_folder": 1, "export_flow": 1}
 
 
-@pytest.mark.slow
 def test_a_new_figure_moves_the_old_tables(project):
     change = "--config", "refinements={gaussian: {filter: savitzky_golay}}"
     run = project.snakemake(*change, target=f"{TOY}/figure.png")

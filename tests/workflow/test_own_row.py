@@ -24,6 +24,7 @@ def read_joints(result):
     return torch.tensor(result.pose.joints_camera)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("row", ["initial estimate", "filter", "guided", "paper"])
 def test_a_rows_own_arrays_give_that_row_again(study, row):
     has_flow = row != "filter"
@@ -47,6 +48,7 @@ def test_a_rows_own_arrays_give_that_row_again(study, row):
     assert table.loc["mine", "compared_with"] == row and "mine" not in study.table.index
 
 
+@pytest.mark.slow
 def test_a_row_has_only_what_was_given_and_says_what_it_lacks(study, tmp_path):
     before = {path: path.stat().st_mtime_ns for path in study.folder.rglob("*")}
     joints = study["right"]["filter"].pose.joints_camera
@@ -76,6 +78,7 @@ def test_a_row_has_only_what_was_given_and_says_what_it_lacks(study, tmp_path):
     assert before == {path: path.stat().st_mtime_ns for path in study.folder.rglob("*")}
 
 
+@pytest.mark.slow
 def test_without_a_further_row_the_saved_tables_are_the_workflows(study, tmp_path):
     study.save(tmp_path)
     assert {path.name for path in tmp_path.iterdir()} == {*TABLES, "bars.png", "bars.pdf"}

@@ -32,6 +32,7 @@ def test_the_page_has_the_flow_and_with_a_truth_the_errors(project):
     assert (folder / "pose.bvh").is_file() and any((folder / "flow/flo").glob("*.flo"))
 
 
+@pytest.mark.slow
 def test_a_study_of_one_video_has_its_page_and_a_new_height_repeats_little(project):
     use_spots(project)
     pictures = np.zeros((6, 240, 320, 3), np.uint8)

@@ -332,6 +332,7 @@ def test_a_rule_can_be_inherited_with_another_output(project):
     assert stages(project.planned(*NO_REPAIR, target=target)) == {"mine": 1}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("key", "path"),
     [

@@ -120,6 +120,7 @@ def test_the_row_of_the_filter_is_the_smoothed_initial_estimate(finished):
     assert np.isnan(row["epe_px"])
 
 
+@pytest.mark.slow
 def test_a_second_run_has_nothing_to_do(project):
     run = project.snakemake(target="all")
     assert run.ok and "Nothing to be done" in run.text, run.text
@@ -186,6 +187,7 @@ def test_a_log_has_the_whole_processor_time(project):
     assert float(re.search(r"processor time: (\S+) s", log.read_text())[1]) >= 2
 
 
+@pytest.mark.slow
 def test_finetuned_weights_can_be_used_again(finished):
     folder = finished.folder / "results/toy/right"
     # The second cycle continues from the weights of the first.

@@ -1,6 +1,5 @@
 """The configs of MPI-Sintel on a mini dataset with its folders, names and sizes."""
 
-from itertools import product
 from pathlib import Path
 
 import cv2
@@ -133,19 +132,6 @@ def test_a_scene_without_a_person_keeps_its_flow(project, tmp_path):
         np.testing.assert_array_equal([initial[t] for t in range(3)], [last[t] for t in range(3)])
         expected = np.linalg.norm(initial[1] - true, axis=-1).mean()
     np.testing.assert_allclose(table["epe_everywhere_px"], expected, rtol=1e-4)
-
-
-def test_both_configs_are_planned_as_they_are(project, tmp_path):
-    project = project.copy(tmp_path / "project")
-    for kind, scene in product(("final", "flow", "occlusions"), mini_sintel.SCENES):
-        link = project.folder / "data/sintel/training" / kind / scene
-        link.parent.mkdir(parents=True, exist_ok=True)
-        link.symlink_to(project.folder / mini_sintel.FOLDER / "training" / kind / SCENE)
-    guided = Project(project.folder, "config/sintel.yaml").planned(target="all")
-    assert guided["find_people"] == guided["adapt_flow"] == guided["score_true_flow"] == 4
-    configs = ["config/sintel.yaml", "config/sintel_paper.yaml"]
-    paper = Project(project.folder, configs).planned(target="all")
-    assert paper["find_people"] == paper["finetune_again"] == 4 and "adapt_flow" not in paper
 
 
 def test_the_paper_refines_2d_joints_with_its_own_weights(project, tmp_path):

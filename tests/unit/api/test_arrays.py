@@ -49,6 +49,7 @@ def flows(clip):
     return np.asarray(flowpose.steps.estimate_flow(clip))
 
 
+@pytest.mark.slow
 def test_three_calls_give_a_better_pose_and_its_errors_without_any_file(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
@@ -96,6 +97,7 @@ def test_arrays_and_files_give_the_same(clip, flows, tmp_path):
             )
 
 
+@pytest.mark.slow
 def test_tensors_give_the_same_as_arrays(clip, flows):
     joints = torch.tensor(NOISY, requires_grad=True)
     other = make_clip(list(torch.tensor(FRAMES)), joints, torch.tensor(KEYPOINTS))
@@ -108,6 +110,7 @@ def test_tensors_give_the_same_as_arrays(clip, flows):
     assert make_clip(joints=joints.bfloat16()).pose.joints_3d.shape == (T, 14, 3)
 
 
+@pytest.mark.slow
 def test_keypoints_may_have_their_own_skeleton(pose):
     in_coco = convert_joints(project(TRUE), HUMAN36M_17, COCO_17)
     names = [name.replace("l_", "left ").replace("r_", "right ") for name in COCO_17.joints]
@@ -126,6 +129,7 @@ def test_the_refined_joints_come_back_in_the_given_skeleton(clip, pose):
     np.testing.assert_allclose(clip.to_skeleton(clip.pose), NOISY, atol=1e-6)
 
 
+@pytest.mark.slow
 def test_other_joints_follow_a_new_height_and_the_given_axes_stay():
     """The room has z up, and one frame has no estimate."""
     turn = Rotation.from_euler("x", -90, degrees=True).as_matrix()
@@ -141,6 +145,7 @@ def tilt(joints, degrees):
     return joints @ Rotation.from_euler("x", degrees, degrees=True).as_matrix().T
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("degrees", [4, 15, 29, 35, 90])
 def test_an_exact_pose_in_the_axes_of_the_world_gains_nothing(degrees, caplog):
     given = tilt(TRUE, degrees)
@@ -151,6 +156,7 @@ def test_an_exact_pose_in_the_axes_of_the_world_gains_nothing(degrees, caplog):
     assert norm(clip.to_skeleton(pose) - given).mean() < 0.01
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("axes", ["camera", "crop"])
 @pytest.mark.parametrize("degrees", [0, 5, 11, 35])
 def test_a_large_rotation_against_the_stated_axes_gets_a_warning(axes, degrees, caplog):
@@ -179,6 +185,7 @@ def test_a_lifted_pose_has_the_axes_of_the_camera():
     )
 
 
+@pytest.mark.slow
 def test_other_joints_are_repaired_with_a_mirrored_depth_and_an_impossible_frame():
     given = ALL_JOINTS[:30] - JOINTS[:30, HIPS].mean(1, keepdims=True)
     names, rows = [*METRO_14.joints, "r_toe", "l_toe"], [*IN_HUMAN36M, 4, 9]
@@ -193,6 +200,7 @@ def test_other_joints_are_repaired_with_a_mirrored_depth_and_an_impossible_frame
     assert norm(np.subtract(*feet)).max() < 0.02
 
 
+@pytest.mark.slow
 def test_the_table_has_the_errors_of_a_flow(clip, pose, flows):
     table = flowpose.evaluate(
         clip, pose, truth_2d=project(TRUE), flows=flows, true_flows=flows + [3, 4]
@@ -203,6 +211,7 @@ def test_the_table_has_the_errors_of_a_flow(clip, pose, flows):
     assert np.isnan(table.loc["initial estimate", "epe_px"])
 
 
+@pytest.mark.slow
 def test_the_table_has_the_flow_from_before_the_method(flows):
     """However often a flow is adapted, the first row has the one from which it has started."""
     clip = make_clip(FRAMES[:3], NOISY[:3], KEYPOINTS[:3])
@@ -231,6 +240,7 @@ class Shift(torch.nn.Module):
         return self.motion.expand(1, 2, images.shape[2], images.shape[3])
 
 
+@pytest.mark.slow
 def test_a_truth_is_in_the_axes_of_each_frame(clip, pose):
     """A refined pose is in those of the first frame."""
     rotation = Rotation.from_rotvec(np.outer(np.linspace(0, 0.4, T), [0, 1, 0])).as_matrix()
@@ -262,6 +272,7 @@ def test_bootstrap_announces_its_steps_and_has_the_losses(capsys, monkeypatch):
     assert re.findall(r"Cycle (\d) of 2", printed.err) == list("11122") and not printed.out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("axes", ["camera", "crop", "world"])
 def test_an_array_is_scored_like_the_estimate_of_a_clip(clip, axes):
     joints = TRUE + np.random.default_rng(1).normal(0, 0.01, TRUE.shape)
@@ -328,6 +339,7 @@ class Recorder(Shift):
         return super().forward(images, next_images)
 
 
+@pytest.mark.slow
 def test_an_own_module_gets_the_keys_of_the_flow():
     clip = make_clip(FRAMES[:3], NOISY[:3], KEYPOINTS[:3])
     pose, still = flowpose.refine_pose(clip), flowpose.steps.estimate_flow(clip, Shift())
@@ -384,6 +396,7 @@ def test_a_wrong_array_gets_a_short_message(change, message):
     assert len(str(error.value)) < 260 and "\n" not in str(error.value)
 
 
+@pytest.mark.slow
 def test_wrong_flows_labels_and_networks_get_a_message(clip, pose, flows):
     calls = {
         r"flows: .*\(19, H, W, 2\)": lambda: flowpose.refine_pose(
@@ -400,6 +413,7 @@ def test_wrong_flows_labels_and_networks_get_a_message(clip, pose, flows):
             call()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("scale", [1, [1, 1, 10]], ids=["true translation", "far camera"])
 def test_a_pose_in_the_axes_of_a_crop_may_have_any_origin(caplog, scale):
     hips = JOINTS[:T, HIPS].mean(1, keepdims=True)

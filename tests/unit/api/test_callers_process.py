@@ -83,6 +83,7 @@ def test_imports_and_calls_leave_the_state_of_a_new_process(tmp_path):
     assert run.returncode == 0, run.stderr
 
 
+@pytest.mark.slow
 def test_an_interrupted_flow_does_not_set_the_threads_later(monkeypatch):
     """A notebook keeps the traceback, and with it the generators, until the next error."""
 

@@ -58,6 +58,7 @@ def wrong_flows(clip):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", TAKERS)
 def test_wrong_flows_are_refused(clip, wrong_flows, name):
     argument = "initial_flows" if "initial" in name else "flows"
@@ -75,6 +76,7 @@ def test_true_flows_of_other_frames_are_refused(clip, wrong_flows):
                 flowpose.evaluate(clip, clip.pose, flows=own, true_flows=flows)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", TAKERS)
 def test_the_flows_of_another_video_get_a_warning(clip, caplog, name):
     backward = steps.estimate_flow(make_clip(FRAMES[::-1]))

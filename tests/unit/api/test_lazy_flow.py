@@ -145,6 +145,7 @@ def test_an_image_may_not_change_during_a_loop(tmp_path):
         list(loop)
 
 
+@pytest.mark.slow
 def test_the_exact_raft_runs_all_iterations_as_torchvision_does():
     torch.manual_seed(0)
     raft = raft_small().eval()

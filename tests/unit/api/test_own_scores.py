@@ -77,6 +77,7 @@ def test_labels_in_millimetres_are_still_refused_for_their_unit(clip):
         score(clip, truth=1000 * TRUE)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mark", [np.nan, 1e10, np.inf, np.ma.masked])
 def test_an_unknown_flow_is_not_scored_in_any_form(clip, mark):
     flows = np.zeros((T - 1, *FRAMES[0].shape[:2], 2), np.float32)
@@ -88,6 +89,7 @@ def test_an_unknown_flow_is_not_scored_in_any_form(clip, mark):
         score(clip, clip.pose, flows=true)
 
 
+@pytest.mark.slow
 def test_the_errors_in_a_crop_have_names_of_their_own():
     clip = make_clip(crop="person")
     true = np.zeros((T - 1, *FRAMES[0].shape[:2], 2), np.float32)

@@ -31,6 +31,7 @@ def test_the_config_knows_all_skeletons():
     assert get_args(SkeletonName) == tuple(SKELETONS)
 
 
+@pytest.mark.slow
 def test_a_model_of_both_runs_once_and_gives_the_same_as_arrays():
     in_coco, seen = convert_joints(KEYPOINTS, METRO_14, COCO_17), []
 
@@ -147,6 +148,7 @@ NOISE = np.random.default_rng(1).normal(0, 1, KEYPOINTS.shape)
 UNSURE = np.insert(KEYPOINTS[0] + NOISE / 2, 2, 0.3, axis=-1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("frames", "poses", "keypoints", "message"),
     [
@@ -175,6 +177,7 @@ def test_a_result_that_does_not_follow_the_video_gets_a_warning(
     assert re.search(message, caplog.text) if message else not caplog.text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("person", [1, 2])
 def test_a_model_may_yield_a_row_for_each_person_in_any_order(person):
     width = FRAMES.shape[2]

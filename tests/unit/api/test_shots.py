@@ -64,6 +64,7 @@ def list_spans(people):
     return sorted(person.frames[[0, -1]].tolist() for person in people.values())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("fps", "step"), [(25, 1), (60, 2)])
 def test_a_shot_has_the_same_poses_in_a_film_as_the_same_frames_alone(fps, step):
     people = flowpose.video_poses(FILM, fps=fps, people=1)
@@ -84,6 +85,7 @@ def find_spots(frames):
         yield (BODY, 60 * BODY[:, :2] + spot.mean(0)) if len(spot) else None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "estimator", ["mediapipe", {"model": find_spots, "skeleton": "mediapipe33"}]
 )
@@ -94,6 +96,7 @@ def test_black_bars_shorten_only_the_focal_length_of_their_own_shot(estimator):
     assert with_bars / plain == pytest.approx(240 / 320)
 
 
+@pytest.mark.slow
 def test_the_command_marks_the_cuts_in_all_its_results(video, caplog):
     caplog.set_level(logging.INFO, "flowpose.status")
     assert run("--export=flo", "--max-side=64", "--export=openpose") == STARTS
@@ -111,6 +114,7 @@ def test_the_command_marks_the_cuts_in_all_its_results(video, caplog):
     assert len(list(Path("film/people").glob("*/openpose/*"))) == len(FILM) - 2
 
 
+@pytest.mark.slow
 def test_the_user_can_give_the_cuts_or_switch_them_off(video):
     Path("my.csv").write_text("first_frame\n0\n20\n")
     for cuts, starts in {"none": [0], "15,7,40": [0, 7, 15], "my.csv": [0, 20]}.items():
@@ -127,6 +131,7 @@ def test_the_flow_has_the_cuts_of_its_people_also_beyond_their_frames():
     assert not np.any(next(flows[2:].with_backward()))
 
 
+@pytest.mark.slow
 def test_each_shot_has_its_own_scale_of_colours():
     frames = [*film(0, 4, speed=1), *film(1, 4, speed=9)]
     flowpose.video_flow(frames, fps=25, people=0).save("flow.mp4")
@@ -150,6 +155,7 @@ def test_a_clip_keeps_its_cuts_if_the_keypoints_are_of_a_model_in_boxes():
     assert np.flatnonzero(clip.header.is_cut).tolist() == [12]
 
 
+@pytest.mark.slow
 def test_the_people_of_another_tool_end_at_the_cuts():
     def model(frames):
         return (60 * BODY[:, :2] + [100 + t, 106] if t < 29 else None for t in range(len(frames)))
@@ -161,6 +167,7 @@ def test_the_people_of_another_tool_end_at_the_cuts():
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("only_used", "counts"), [(False, [13, 14, 16]), (True, [7, 7, 8])])
 def test_a_model_in_boxes_gets_only_the_shot_of_its_person(only_used, counts):
     lengths = []
@@ -175,6 +182,7 @@ def test_a_model_in_boxes_gets_only_the_shot_of_its_person(only_used, counts):
     assert sorted(lengths) == counts
 
 
+@pytest.mark.slow
 def test_people_counts_those_who_are_seen_at_the_same_time():
     """The second one takes over from the first. The third is never alone."""
     frames = film(0, 40, (130, 60, slice(24)), (220, 170, slice(21, 40)), (30, 170, slice(10)))
@@ -183,6 +191,7 @@ def test_people_counts_those_who_are_seen_at_the_same_time():
     assert re.search(r"\b2\b.*\b3 people.*\b2\b", people.warnings[-1])
 
 
+@pytest.mark.slow
 def test_a_long_track_is_taken_if_it_is_alone_for_some_seconds():
     frames = film(0, 50, (130, 60, slice(38)), (220, 170, slice(20, 50)))
     assert list_spans(flowpose.video_poses(frames, fps=5, people=1)) == [[0, 37], [20, 49]]
@@ -202,6 +211,7 @@ def count_calls(monkeypatch, owner, name, interrupted):
     return calls
 
 
+@pytest.mark.slow
 def test_an_interrupted_run_continues_and_gives_the_same_with_any_jobs(video, monkeypatch):
     keys = {"page": False, "exports": ["flo"], "max_side": 64, "jobs": 1}
     extract_video(video, "clean", keys | {"jobs": 3})
@@ -217,6 +227,7 @@ def test_an_interrupted_run_continues_and_gives_the_same_with_any_jobs(video, mo
     assert all(("clean" / file).read_bytes() == ("again" / file).read_bytes() for file in files)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("keys", "overwrite"), [({"crop": [0, 0, 300, 240]}, False), ({}, True)])
 def test_the_parts_of_other_settings_are_not_used(video, monkeypatch, keys, overwrite):
     shots = count_calls(monkeypatch, tracker, "track_shot", 2)

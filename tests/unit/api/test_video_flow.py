@@ -50,6 +50,7 @@ def run_stage(frames, people, pairs=None):
     return stage, np.array([[result.flow for result in pair] for pair in results])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("n_frames", "max_side"), [(2, None), (4, 160)])
 def test_a_pan_without_people_has_every_pair_in_px_of_the_video(n_frames, max_side):
     flows = flowpose.video_flow(pan(n_frames), fps=24, max_side=max_side)
@@ -77,6 +78,7 @@ def test_the_noise_on_a_plain_wall_is_no_cut(rng):
     assert not flowpose.video_flow(frames, fps=24, people=0).is_cut.any()
 
 
+@pytest.mark.slow
 def test_a_model_that_finds_nobody_gives_no_people():
     keypoints = {"model": lambda frames: (None for _ in frames), "skeleton": "coco17"}
     assert not flowpose.video_poses(pan(3), fps=24, estimator={"keypoints": keypoints})
@@ -95,6 +97,7 @@ def test_without_a_pose_the_error_is_lower_than_that_of_dis():
     assert norm(own - scene.true_flows[0]).mean() < norm(dis - scene.true_flows[0]).mean()
 
 
+@pytest.mark.slow
 def test_two_people_with_overlapping_crops_keep_their_motions_in_both_directions():
     """They are too fast to be followed without a pose. The second has one only from frame 1 on."""
     left, right = (make_scene(3, (256, 320), (0, speed)) for speed in (20, -20))
@@ -115,6 +118,7 @@ def test_two_people_with_overlapping_crops_keep_their_motions_in_both_directions
     assert run_stage(frames, people[1:])[0].has_pose.tolist() == [False, True]
 
 
+@pytest.mark.slow
 def test_a_single_pair_has_the_pose_of_its_own_frames():
     scene = make_scene(4, (192, 256), (22, -6))
     people = [(scene.header, scene.pose)]
@@ -122,6 +126,7 @@ def test_a_single_pair_has_the_pose_of_its_own_frames():
     np.testing.assert_array_equal(run_stage(scene.frames, people, range(2, 3))[1], whole[2:])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("order", [1, -1])
 def test_where_two_people_overlap_the_flow_is_that_of_the_nearer_one(order, monkeypatch):
     # Each crop then gets only its person's motion. The real fusion would mend a wrong order.
@@ -133,6 +138,7 @@ def test_where_two_people_overlap_the_flow_is_that_of_the_nearer_one(order, monk
     assert np.quantile(norm(flows[0, 0][near.masks[0]] - near.motion), 0.75) < 2
 
 
+@pytest.mark.slow
 def test_a_study_has_the_same_flow_at_the_same_size():
     scene = make_scene(2, (192, 256), (22, -6))
     (in_study,) = scene.make_guide()(DenseInverseSearch(), is_dis=True)
@@ -140,6 +146,7 @@ def test_a_study_has_the_same_flow_at_the_same_size():
     np.testing.assert_array_equal(in_study.flow, flows[0, 0])
 
 
+@pytest.mark.slow
 def test_a_pose_of_every_second_frame_guides_every_pair():
     scene = make_scene(3, (256, 256), (22, -6))
     pose = flowpose.Pose(*(values[::2] for values in list(vars(scene.pose).values())[:3]))
@@ -148,6 +155,7 @@ def test_a_pose_of_every_second_frame_guides_every_pair():
     assert np.median(norm(flows[:, 0][scene.masks[:2]] - scene.motion)) < 1
 
 
+@pytest.mark.slow
 def test_a_pose_that_fails_is_a_warning_and_spares_the_other_person(caplog):
     """The model's second person is five times too large."""
     frames = draw_frames()[:8]

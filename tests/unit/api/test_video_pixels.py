@@ -50,6 +50,7 @@ def test_frames_joints_and_flows_are_where_the_video_has_them(clip, cropped):
     assert np.abs(clip.frames[2] - FRAMES[2].astype(float))[inside].mean() < 12
 
 
+@pytest.mark.slow
 def test_the_functions_compute_on_the_cropped_frames(clip, cropped):
     results = []
     for own in clip, cropped:

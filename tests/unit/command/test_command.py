@@ -129,6 +129,7 @@ def test_all_exports_show_both_people_and_the_poses_come_first(caplog):
     assert list_dates() == dates and "c3d, flo," in caplog.text
 
 
+@pytest.mark.slow
 def test_a_large_video_is_decoded_twice_and_its_preview_flow_is_right(monkeypatch):
     texture = cv2.resize(np.random.default_rng(0).integers(0, 90, (20, 80), np.uint8), (1280, 320))
     images = np.array([np.roll(texture, 8 * t, 1) for t in range(40)])[..., None].repeat(3, -1)
@@ -142,6 +143,7 @@ def test_a_large_video_is_decoded_twice_and_its_preview_flow_is_right(monkeypatc
         np.testing.assert_allclose(np.median(flows[0], (0, 1)), [2, 0], atol=0.1)
 
 
+@pytest.mark.slow
 def test_an_unchanged_command_only_repeats_its_warnings(monkeypatch, caplog):
     def rerun(options="--page", **keys):
         """Return the warnings of a run, or None if the run has not been skipped."""
@@ -170,12 +172,14 @@ def test_an_unchanged_command_only_repeats_its_warnings(monkeypatch, caplog):
     assert rerun(status=1) is None
 
 
+@pytest.mark.slow
 def test_a_finished_video_is_recognised_without_the_slow_libraries():
     code = "import sys, flowpose.__main__; from flowpose.steps import list_videos, report_finished"
     code += "; assert not {'numpy', 'av'} & set(sys.modules)"
     subprocess.run([sys.executable, "-c", code], check=True)
 
 
+@pytest.mark.slow
 def test_the_page_links_the_exports_that_are_in_its_folder_after_any_run():
     def list_links(options):
         run(f"--end 0.4 --cuts 4 {options}")
@@ -193,6 +197,7 @@ def test_the_page_links_the_exports_that_are_in_its_folder_after_any_run():
     assert (OUT / "page.html.mp4").exists()
 
 
+@pytest.mark.slow
 def test_each_shot_has_a_glb_with_its_people_at_their_times():
     run("--export glb --cuts 4")
     assert sorted(path.name for path in OUT.rglob("*.glb")) == ["shot_1.glb", "shot_2.glb"]
@@ -207,6 +212,7 @@ def test_each_shot_has_a_glb_with_its_people_at_their_times():
     assert np.linalg.norm(hips[0] - hips[1]) == pytest.approx(2.6, abs=0.3)
 
 
+@pytest.mark.slow
 def test_new_settings_delete_only_our_own_outdated_files_and_track_nobody(searches, caplog):
     run("--export bvh --export flo")
     mine = {"notes.txt", "people/2/my.blend", "flo/my.flo", "people/2/pose.bvh"}
@@ -232,6 +238,7 @@ def test_new_settings_delete_only_our_own_outdated_files_and_track_nobody(search
     assert len(searches) == 2 and {(OUT / name).read_text() for name in mine} == {"mine"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["tracks.h5", "people/1/pose.csv", "people"])
 def test_a_file_in_the_way_is_an_error_also_with_overwrite(name):
     (OUT / name).parent.mkdir(parents=True)
@@ -240,6 +247,7 @@ def test_a_file_in_the_way_is_an_error_also_with_overwrite(name):
     assert (OUT / name).read_text() == "mine"
 
 
+@pytest.mark.slow
 def test_a_run_that_must_fail_does_not_cost_the_flow():
     run("--end 0.2 --export flo")
     dates = list_dates()
@@ -250,6 +258,7 @@ def test_a_run_that_must_fail_does_not_cost_the_flow():
     assert list_dates().keys() == dates.keys()
 
 
+@pytest.mark.slow
 def test_a_further_export_refines_nothing_and_equals_that_of_a_first_run(searches, monkeypatch):
     keys = {"heights": [1.5], "people": 2, "page": False}
     exports = {"exports": ["bvh", "glb", "trc", "c3d", "coco", "openpose"]}
@@ -270,6 +279,7 @@ def test_a_further_export_refines_nothing_and_equals_that_of_a_first_run(searche
         np.testing.assert_array_equal(one.joints_world, other.joints_world)
 
 
+@pytest.mark.slow
 def test_a_flow_stays_until_a_run_has_another_value_of_one_of_its_inputs(searches):
     def list_changed(options):
         before = list_dates()
@@ -286,6 +296,7 @@ def test_a_flow_stays_until_a_run_has_another_value_of_one_of_its_inputs(searche
     assert len(searches) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", ["", "--overwrite", "copy.mkv"])
 def test_a_folder_of_a_newer_flowpose_is_refused_and_stays_as_it_is(after_short_run, options):
     entry = OUT / ".flowpose/tracks.h5.json"
@@ -296,6 +307,7 @@ def test_a_folder_of_a_newer_flowpose_is_refused_and_stays_as_it_is(after_short_
     assert list_dates() == before
 
 
+@pytest.mark.slow
 def test_the_files_of_another_tool_count_with_their_names():
     run("-o 12:30 --end 0.2 --export openpose --export overlay")
     files = sorted(Path("12:30/two/people/1/openpose").iterdir())
@@ -327,6 +339,7 @@ def test_an_entry_cannot_name_a_file_outside_its_folder_on_any_system(file):
     assert (OUT / file).exists()
 
 
+@pytest.mark.slow
 def test_an_entry_cannot_delete_a_file_outside_its_folder(after_short_run):
     shutil.copy2(OUT / "people.png", "results/people.png")
     entry = OUT / ".flowpose/people.png.json"
@@ -336,6 +349,7 @@ def test_an_entry_cannot_delete_a_file_outside_its_folder(after_short_run):
     assert Path("results/people.png").exists()
 
 
+@pytest.mark.slow
 def test_the_tracks_belong_to_the_videos_content_and_the_version(searches, monkeypatch, caplog):
     run("--end 0.2")
     shutil.copytree(OUT, "copy/two", copy_function=shutil.copy)
@@ -349,6 +363,7 @@ def test_the_tracks_belong_to_the_videos_content_and_the_version(searches, monke
     assert len(searches) == 3 and "updated" in caplog.text
 
 
+@pytest.mark.slow
 def test_an_update_keeps_an_exported_flow_and_says_so(searches, monkeypatch, caplog):
     def list_flows():
         return {name: date for name, date in list_dates().items() if name.startswith("flo")}
@@ -383,6 +398,7 @@ def test_null_is_not_the_default_of_a_key():
     assert {cv2.imread(file).shape[1] for file in OUT.glob("denseflow/*.jpg")} == {1024}
 
 
+@pytest.mark.slow
 def test_an_open_result_is_refused_before_anything_is_deleted(after_short_run, monkeypatch):
     """As on Windows, the file can neither be renamed nor deleted."""
 
@@ -440,6 +456,7 @@ def test_a_wrong_setting_is_one_line_before_any_work(options, config, message):
     assert not OUT.exists()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
@@ -502,6 +519,7 @@ def read_sizes():
     return np.array([np.ptp(np.load(file)["joints_3d_before"][-1, :3, 1]) / 0.8 for file in files])
 
 
+@pytest.mark.slow
 def test_a_model_runs_again_only_if_its_code_changes(searches, caplog):
     run(estimator={"pose": POSE})
     before = list_dates()
@@ -527,6 +545,7 @@ def test_a_model_without_boxes_serves_one_person():
     assert list(people) == [1] and "boxes: true" in " ".join(people.warnings)
 
 
+@pytest.mark.slow
 def test_the_file_of_a_model_must_be_of_this_video():
     run(estimator={"keypoints": KEYPOINTS})
     write_raw_video(Path("short.mkv"), IMAGES[:12], fps=30)
@@ -541,6 +560,7 @@ def find_right(frames, boxes):
     return (60 * BODY[:, :2] + [242 + t / 9, 106] if is_right else None for t in range(len(frames)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("boxes", "person", "warning"),
     [
@@ -562,6 +582,7 @@ def test_a_model_in_boxes_must_yield_one_person():
     assert re.search(r"mine.py:keypoints, frame 0: .*\b2\b", error)
 
 
+@pytest.mark.slow
 def test_a_file_with_every_third_frame_needs_its_key_frames():
     x = 86 + 2 * np.arange(1, 24, 3)
     points = 60 * BODY[:, :2] + np.column_stack([x, [106] * 8])[:, None]
@@ -577,6 +598,7 @@ def test_a_file_with_every_third_frame_needs_its_key_frames():
     assert pose["joints_2d_before"][:, 2:4, 0].mean(1) == pytest.approx(x, abs=1)
 
 
+@pytest.mark.slow
 def test_nobody_is_tracked_if_the_estimator_gives_both_and_the_picture_has_its_people(searches):
     """Its only person is between the two spots."""
     points = np.tile(60 * BODY[:, :2] + [160, 106], (24, 1, 1))
@@ -588,6 +610,7 @@ def test_nobody_is_tracked_if_the_estimator_gives_both_and_the_picture_has_its_p
     assert columns[[0, -1]] * 320 / picture.shape[1] == pytest.approx([148, 172], abs=8)
 
 
+@pytest.mark.slow
 def test_each_person_gets_their_own_height():
     people = flowpose.video_poses("two.mkv", heights=[1.2, 1.8, 1.5])
     alone = flowpose.video_poses("two.mkv", person=2, heights=[0.9])[2]
@@ -596,6 +619,7 @@ def test_each_person_gets_their_own_height():
     assert re.search(r"height.*person 3", people.warnings[-1])
 
 
+@pytest.mark.slow
 def test_the_flow_takes_the_people_of_its_own_video_without_tracking(searches):
     people = flowpose.video_poses(IMAGES, fps=30)
     del people[1]
@@ -610,6 +634,7 @@ def test_the_flow_takes_the_people_of_its_own_video_without_tracking(searches):
         people[2].save("openpose")
 
 
+@pytest.mark.slow
 def test_the_page_has_a_preview_or_follows_the_size_of_the_exported_flow():
     run("--page")
     with h5py.File(OUT / "preview.h5") as h5:

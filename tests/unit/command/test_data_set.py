@@ -70,6 +70,7 @@ def out(tmp_path_factory):
         return Path("out").absolute()
 
 
+@pytest.mark.slow
 def test_the_table_has_every_clip_and_no_failure_stops_the_others(out):
     table = pd.read_csv(out / "videos.csv")
     assert "a.mkv: " in table["error"][0] and "Killed" in table["error"][0]
@@ -87,6 +88,7 @@ def test_the_table_has_every_clip_and_no_failure_stops_the_others(out):
     }
 
 
+@pytest.mark.slow
 def test_the_jpegs_have_the_true_motion_of_every_pair(out):
     for name, n_pairs in ("train/golf/a", 7), ("train/high_jump/-a(1)", 5), ("val/golf/a", 9):
         files = (sorted((out / name).glob(f"denseflow/flow_{axis}_*.jpg")) for axis in "xy")
@@ -95,6 +97,7 @@ def test_the_jpegs_have_the_true_motion_of_every_pair(out):
         assert np.abs(grey / 255 * 40 - 20 - MOTION)[:, 16:-16, 16:-16].mean() < 0.15
 
 
+@pytest.mark.slow
 def test_coco_names_the_images_of_the_frames_that_have_a_pose():
     """The poses have every second frame from frame 3 on."""
 
@@ -112,6 +115,7 @@ def test_coco_names_the_images_of_the_frames_that_have_a_pose():
     assert list_images("b", fps=60) == [[n, f"f{n + 5}.BMP", 288, 144] for n in (3, 5, 7)]
 
 
+@pytest.mark.slow
 def test_the_jpegs_have_the_size_and_the_bound_and_do_not_depend_on_other_exports(caplog):
     """At half the size, the motion is 1.5 px to the right and 0.5 px up."""
     caplog.set_level("INFO", "flowpose.status")
@@ -134,6 +138,7 @@ def test_the_jpegs_have_the_size_and_the_bound_and_do_not_depend_on_other_export
     assert percent > 90 and re.search(rf"{percent:.2f} %.*\b1 px", caplog.text)
 
 
+@pytest.mark.slow
 def test_a_second_run_takes_only_the_new_changed_and_unfinished_clips(capsys):
     for name in "same", "changed", "unfinished", "removed":
         write_clip(f"clips/{name}.mkv")

@@ -94,6 +94,7 @@ def fill_memory(model, n_failures=9):
     model.feature_encoder.register_forward_pre_hook(fail)
 
 
+@pytest.mark.slow
 def test_each_variant_gets_a_row_and_a_faster_float16_is_recommended(gpu, capsys):
     gpu.faults["the authors' way"] = partial(scale_gradient, 0.5)
     status, rows, advice = check_gpu(capsys)
@@ -106,12 +107,14 @@ def test_each_variant_gets_a_row_and_a_faster_float16_is_recommended(gpu, capsys
     assert status == 0 and re.search(r"2\.00 times.*flows.raft-exact.precision to float16", advice)
 
 
+@pytest.mark.slow
 def test_a_slower_float16_is_not_recommended(gpu, capsys):
     gpu.step_s["float16"] = 0.037
     status, _, advice = check_gpu(capsys)
     assert status == 0 and "keep tf32" in advice
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("variant", "fault", "advice"),
     [
@@ -128,6 +131,7 @@ def test_a_wrong_flow_or_gradient_fails(gpu, capsys, variant, fault, advice):
     assert status == 1 and wrong == {variant} - {"small"} and advice in last_line
 
 
+@pytest.mark.slow
 def test_a_variant_that_runs_out_of_memory_gets_a_row_that_says_so(gpu, capsys):
     once = partial(fill_memory, n_failures=1)
     gpu.faults = {"tf32": fill_memory, "float16": once, "the authors' way": once}

@@ -296,6 +296,7 @@ def test_finished_clips_stay_after_an_update_also_in_a_copy_but_none_mixes_two(p
     assert project.run(keys, clips="moved")["version"].tolist() == ["2", "2"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("edited", ["flowpose", "values.py"])
 def test_nothing_is_kept_that_an_edit_during_the_run_may_have_reached(project, edited):
     def edit(*_):
@@ -311,6 +312,7 @@ def test_nothing_is_kept_that_an_edit_during_the_run_may_have_reached(project, e
     assert [path.name for path in Path("out").rglob("*.[ch]*")] == ["shots.csv", "shots.csv.json"]
 
 
+@pytest.mark.slow
 def test_new_permissions_or_dates_during_a_run_change_nothing(project):
     def tag(*_):
         for file in *Path("clips").rglob("*.mkv"), Path("lifter.npz"):
@@ -374,6 +376,7 @@ def test_a_video_that_cannot_be_read_for_a_moment_leaves_nobody_out(project):
     assert "gone.mkv: " in project.run(keys, clips="clips/golf")["error"]["a"]
 
 
+@pytest.mark.slow
 def test_new_weights_of_a_users_detector_repeat_the_tracking(project):
     keys = {"detector": {"model": "mine.py:weighted", "weights": "w.npy"}, "page": False}
     for n_people, tasks in (2, ["a"]), (2, []), (1, ["a"]):
@@ -392,6 +395,7 @@ def test_other_weights_of_the_tracker_count(project, caplog):
     assert Path("out/a/tracks.h5").stat().st_mtime_ns != date and ": detector." in caplog.text
 
 
+@pytest.mark.slow
 def test_a_finished_clip_is_skipped_unread_and_stays_if_the_trackers_weights_have_moved(project):
     # The hash of a file that has only just been written is not kept.
     time.sleep(0.15)
@@ -424,6 +428,7 @@ def test_the_page_of_a_clip_follows_its_exports_and_the_name_of_its_video(projec
     assert "swing" in run()
 
 
+@pytest.mark.slow
 def test_an_edit_of_the_landmark_network_tracks_again_and_a_wrong_one_is_refused(
     project, downloads
 ):
@@ -443,6 +448,7 @@ def test_an_edit_of_the_landmark_network_tracks_again_and_a_wrong_one_is_refused
     assert file.exists() and Path("out/videos.csv").exists()
 
 
+@pytest.mark.slow
 def test_a_kill_after_the_last_result_leaves_no_row_of_the_earlier_settings(project):
     project.start({"page": False}, "clips/golf")
     with pytest.MonkeyPatch.context() as patch, pytest.raises(Killed):
@@ -473,6 +479,7 @@ def test_neither_other_exports_nor_a_failed_run_make_an_update_repeat_a_clip(pro
     assert project.run(first)["version"].tolist() == ["1"] and not project.tasks
 
 
+@pytest.mark.slow
 def test_an_overwriting_that_is_interrupted_at_once_leaves_the_folder_to_its_video(project):
     extract_video("clips/golf/a.mkv", "out", keys := {"page": False})
     with pytest.MonkeyPatch.context() as patch, pytest.raises(Killed):
@@ -517,6 +524,7 @@ def test_a_disk_without_locks_gives_a_warning(project, caplog):
     assert not table["error"].any() and "locks" not in "".join(table["warnings"])
 
 
+@pytest.mark.slow
 def test_a_clip_that_is_renamed_with_its_results_keeps_its_flow(project):
     shutil.rmtree("clips/golf")
     project.run(BASE)

@@ -56,6 +56,7 @@ def test_the_export_of_videopose3d_keeps_its_size(estimate, tmp_path):
     np.testing.assert_allclose(clip.pose.joints_camera, JOINTS[::STEP], atol=1e-3)
 
 
+@pytest.mark.slow
 def test_an_estimator_that_saw_a_crop_is_turned_into_the_axes_of_the_camera(estimate):
     hips = JOINTS[:, HIPS].mean(1, keepdims=True)
     turned = (JOINTS - hips) @ look_at_rotation(hips[:, 0]).mT
@@ -98,6 +99,7 @@ def test_exchanged_legs_are_named(estimate):
         estimate(JOINTS, project(JOINTS)[:, [5, 4, 3, 2, 1, 0, *range(6, 14)]])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("frames", "fits"),
     [
@@ -117,6 +119,7 @@ def test_keypoints_of_other_frames_get_a_warning(estimate, tmp_path, caplog, fra
     assert ("25 Hz" in caplog.text) != fits
 
 
+@pytest.mark.slow
 def test_half_an_adult_needs_a_height(estimate, caplog):
     estimate(JOINTS / 2.2, height=1.7)
     assert not caplog.text
@@ -124,11 +127,13 @@ def test_half_an_adult_needs_a_height(estimate, caplog):
     assert re.search(r"pose\.npz: .*\b4\d ?%.*height", caplog.text)
 
 
+@pytest.mark.slow
 def test_a_pose_without_depth_gets_a_warning(estimate, caplog):
     estimate(np.insert(project(JOINTS) / 100, 2, 0, axis=-1))
     assert re.search(r"pose\.npz: .*depth", caplog.text)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_2d", [False, True])
 def test_markers_whose_depths_never_change_get_a_warning(estimate, tmp_path, caplog, is_2d):
     """Sports2D gives each marker the z that it has in a usual body."""

@@ -315,6 +315,7 @@ def test_joints_in_mm_are_refused_with_and_without_a_camera(which, detections, r
         assemble(replace(estimates, joints_3d=1000 * estimates.joints_3d), detections, header())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("which", ["joints", "joints_with_2d"])
 @pytest.mark.parametrize(
     ("axes", "degrees"),

@@ -50,6 +50,7 @@ def test_the_file_has_both_confidences(initial):
     assert initial.keypoints.confidence.max(1).tolist() == [0.75 * (t != BAD) for t in range(T)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("refine", "uses_them"),
     [
@@ -86,6 +87,7 @@ def read_with_bad_pose(tmp_path, provenance, kind, is_bad=True, **settings):
     return read_initial_estimate(*paths)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["3D", "weak camera", "2D"])
 @pytest.mark.parametrize(
     "refine",
@@ -128,6 +130,7 @@ def assemble(joints, points, is_one_file=False, **keys):
     return assemble_estimates(*sources, settings, header=header)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_one_file", [False, True])
 @pytest.mark.parametrize(
     ("spoil", "frames"), [(shrink, np.s_[8:11]), (shrink, np.s_[-2:]), (move_away, np.s_[1:2])]

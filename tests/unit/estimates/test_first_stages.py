@@ -42,6 +42,7 @@ def tracks(video):
 
 
 # While somebody is tracked, the detector runs at every fourth keyframe: in frames 0, 12, ...
+@pytest.mark.slow
 @pytest.mark.parametrize(("person", "used"), [(1, range(0, 60, 2)), (2, range(12, 40, 2))])
 def test_both_stages_choose_the_frames_that_have_the_person(video, tracks, person, used):
     chosen = settings(person=person)
@@ -52,18 +53,21 @@ def test_both_stages_choose_the_frames_that_have_the_person(video, tracks, perso
     assert initial.header.crop == frames.header.crop
 
 
+@pytest.mark.slow
 def test_the_count_of_frames_begins_where_the_person_enters(video):
     chosen = settings(person=2, frames={"first": 0, "step": 2, "count": 4})
     tracks = find_people(video, FakeMediaPipe(), chosen)
     assert assemble_tracks(tracks, chosen).header.index.tolist() == [12, 14, 16, 18]
 
 
+@pytest.mark.slow
 def test_another_tools_pose_keeps_all_frames(video, tracks):
     """METRO's poses are of the frames used, wherever MediaPipe sees the person."""
     frames = extract_frames(video, tracks, settings(person=2))
     assert frames.header.frame_range == range(0, 60, 2)
 
 
+@pytest.mark.slow
 def test_in_a_crowd_the_crop_is_around_the_one_who_is_chosen(video, tmp_path):
     joints = np.array([[[60, 60], [112, 160]] * 8, [[230, 80], [260, 150]] * 8])
     keypoints = [
@@ -138,6 +142,7 @@ def test_tracks_are_taken_for_a_copy_of_their_video(video, tracks, tmp_path, pro
     assert found["keypoints"].count == 2 and "people.h5" not in caplog.text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("shape", [(60, 480, 480, 3), (30, 240, 320, 3), (60, 240, 320, 3)])
 def test_tracks_of_another_video_are_refused(tracks, shape, tmp_path, provenance):
     """The last video has the size and the length of the right one, as a second camera has."""

@@ -14,6 +14,7 @@ CAMERA = {"focal_length": f"{FOCAL_PX} px"}
 LOWER_LEGS = [0, 1, 4, 5]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("axis", [0, 1])
 @pytest.mark.parametrize("side", [0, 1])
 def test_a_keypoint_at_any_edge_is_not_seen(axis, side):
@@ -32,6 +33,7 @@ def test_the_edge_of_the_crop_is_not_that_of_the_image():
     assert clip.keypoints.confidence.all()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("source", ["arrays", "file"])
 def test_legs_that_are_pressed_against_the_edge_do_not_bend_the_pose(source, tmp_path, caplog):
     """The picture ends at the thighs. In the file, the pose has these 2D joints as its own."""
@@ -63,6 +65,7 @@ def shrunk():
     return flowpose.Clip.from_arrays(FRAMES, 25, joints, project(true), **keys), true
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("refine", [flowpose.refine_pose, flowpose.steps.filter_pose])
 def test_an_impossible_frame_is_interpolated_and_flagged(shrunk, refine, tmp_path):
     clip, true = shrunk
@@ -77,6 +80,7 @@ def test_an_impossible_frame_is_interpolated_and_flagged(shrunk, refine, tmp_pat
         assert np.flatnonzero(~exported["estimated"]).tolist() == [BAD]
 
 
+@pytest.mark.slow
 def test_the_initial_estimate_is_scored_with_its_impossible_frame(shrunk):
     clip, true = shrunk
     error_mm = 1000 * norm(root_relative(TRUE[BAD])).mean() * 2 / 3 / T

@@ -72,6 +72,7 @@ def test_the_dense_errors_and_their_thresholds(crop):
     assert (found["crop_epe_below_3_percent"], found["crop_fl_percent"]) == (0, 100)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("crop", [FIXED, TRACKING])
 @pytest.mark.parametrize("has_3d_pose", [True, False])
 def test_the_papers_refinement(crop, has_3d_pose):

@@ -58,6 +58,7 @@ def read_with_c3d(path, joint):
 
 
 # The second ends with the last frame that C3D can count.
+@pytest.mark.slow
 @pytest.mark.parametrize(("first", "start_s"), [(150, None), (65413, None), (150, 4.007)])
 def test_markers_are_lowest_at_the_true_time(tmp_path, first, start_s):
     pose = film_squat(first, start_s)

@@ -94,6 +94,7 @@ def test_our_reader_finds_the_frames_of_a_coco_file_that_begins_late(tmp_path, e
     assert detections.frames.tolist() == [4, 9, 19, 24, 29]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pattern", ["f{:03}.jpg", "Übung v1.2 ({}).JPEG", "{}.tiff"])
 def test_the_images_of_a_folder_keep_their_names(tmp_path, exported, pattern):
     """The names count from 101. The person's shot has the frames 0 to 27."""

@@ -18,6 +18,7 @@ from flowpose.geometry.skeletons import BODY_25, COCO_17, WITH_FEET
 WRIST = WITH_FEET.index["l_wrist"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("step", "fps", "clock_hz"),
     [(1, 30, 30), (2, 60, 60), (2, 60000 / 1001, 1000), (3, 90, 1000), (4, 120, 600)],
@@ -52,6 +53,7 @@ def test_an_unseen_joint_is_missing_in_the_same_frames(tmp_path, step, fps, cloc
     assert table["frame"].tolist() == unseen.tolist()
 
 
+@pytest.mark.slow
 def test_the_defaults_of_windows_do_not_reach_the_text(tmp_path, monkeypatch):
     person, real_open = filmed(*squats(1)), io.open
 

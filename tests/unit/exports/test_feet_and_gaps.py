@@ -25,6 +25,7 @@ from flowpose.viz.summary import list_caveats
 INDEX = WITH_FEET.index
 
 
+@pytest.mark.slow
 def test_feet_follow_their_detections_and_stay_on_the_ground_in_a_squat(tmp_path):
     joints, time = squats(1)
     pose = filmed(joints, time)
@@ -39,6 +40,7 @@ def test_feet_follow_their_detections_and_stay_on_the_ground_in_a_squat(tmp_path
     np.testing.assert_allclose(toe, markers[:, INDEX["l_toe"]], atol=1e-4)
 
 
+@pytest.mark.slow
 def test_legs_below_the_image_have_no_angles_and_no_markers(tmp_path):
     joints, time = squats(2)
     pose = filmed(joints - joints[:, 2:4].mean(1, keepdims=True) + [0, 1.1, 0], time)
@@ -55,6 +57,7 @@ def test_legs_below_the_image_have_no_angles_and_no_markers(tmp_path):
     assert re.fullmatch(r"\D*legs\D+0\.0\D+4\.0 s\D*", list_caveats(pose)[-1])
 
 
+@pytest.mark.slow
 def test_a_hidden_joint_marks_its_angles_unless_it_is_hidden_briefly():
     joints, time = squats(2)
     confidence = np.ones(joints.shape[:2])
@@ -72,6 +75,7 @@ def test_a_hidden_joint_marks_its_angles_unless_it_is_hidden_briefly():
     assert re.fullmatch(r"\D*left leg\D+2\.0\D+3\.6 s\D*", list_caveats(pose)[-1])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("fps", "n_frames"), [(30, 9), (60, 5), (240, 9)])
 def test_the_overlay_shows_what_was_seen_and_plays_slow_motion_slowly(tmp_path, fps, n_frames):
     joints, confidence = puppet(np.tile([40, -30], (9, 1)), 0), np.ones(18)
@@ -97,6 +101,7 @@ def test_the_overlay_shows_what_was_seen_and_plays_slow_motion_slowly(tmp_path, 
     assert colour("l_knee", "l_ankle").max() < 10
 
 
+@pytest.mark.slow
 def test_a_hidden_leg_has_uncertain_angles_and_no_markers(tmp_path):
     joints, time = squats(4)
     joints[60:120] = puppet([[-150, 0]], 0) + joints[60:120, HIPS].mean(1, keepdims=True)
@@ -128,6 +133,7 @@ def test_a_hidden_leg_that_swings_round_adds_no_turn_to_the_certain_angles():
     assert np.abs(flexion[~pose.find_uncertain_angles()["flexion"][:, INDEX["r_hip"]]]).max() < 1
 
 
+@pytest.mark.slow
 def test_the_joints_of_motion_capture_count_as_visible():
     recordings = read_recordings(Path(__file__).parents[3] / "resources/mocap/feet", "training")
     visible = np.concatenate([find_visible(recording.joints) for recording in recordings])

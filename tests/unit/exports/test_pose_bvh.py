@@ -227,6 +227,7 @@ def move_limbs(limb, rotations, flexion):
     return joints
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("limb", "swing", "twist"),
     [
@@ -249,6 +250,7 @@ def test_knees_and_elbows_are_hinges(tmp_path, limb, swing, twist):
         np.testing.assert_allclose(list(curves[node].values()), 0, atol=1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fps", [15, 120])
 def test_the_twist_passes_smoothly_through_a_straight_arm(tmp_path, rng, fps):
     """The hand is up, then the arm is straight for 1 s with noise, and then the hand is down."""
@@ -285,6 +287,7 @@ def test_a_deep_squat_has_one_curve_for_each_flexion(tmp_path):
         np.testing.assert_allclose(list(curves[node].values()), 0, atol=0.01)
 
 
+@pytest.mark.slow
 def test_motion_capture_has_one_order_of_channels_and_smooth_hinges(tmp_path):
     recordings = read_recordings(Path(__file__).parents[3] / "resources/mocap/feet", "validation")
     for recording in recordings:
@@ -296,6 +299,7 @@ def test_motion_capture_has_one_order_of_channels_and_smooth_hinges(tmp_path):
             assert np.abs(np.diff(others)).max() < 20, (recording.name, node)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("flexion", [np.full(60, 90), np.linspace(115, 65, 51)])
 def test_a_knee_stays_a_hinge_at_the_gimbal_lock_of_its_channels(tmp_path, rng, flexion):
     turned = Rotation.from_euler("Y", rng.normal(20, 5, (len(flexion), 1)), degrees=True)
@@ -304,6 +308,7 @@ def test_a_knee_stays_a_hinge_at_the_gimbal_lock_of_its_channels(tmp_path, rng, 
     np.testing.assert_allclose(list(curves.values()), 0, atol=0.01)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("n_joints", [14, 18])
 def test_all_bones_have_a_length_that_is_the_same_on_both_sides(tmp_path, rng, n_joints):
     joints = (squats(1)[0] + rng.normal(0, 0.02, (18, 3)))[:, :n_joints] * [1, -1, -1]
@@ -346,6 +351,7 @@ def test_a_foot_rolls_with_its_heel(tmp_path):
     np.testing.assert_allclose([curves[axis][0] for axis in "XYZ"], [0, 0, 20], atol=0.5)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("turnout", "knee", "ankle"),
     [
@@ -372,6 +378,7 @@ def test_a_leg_turns_out_at_the_hip(tmp_path, turnout, knee, ankle):
             np.testing.assert_allclose(curves[side + node][axis], 0, atol=0.1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("neck", "head"), [(-20, -20), (0, 0), (15, 0), (45, 30)])
 def test_the_head_is_upright_although_the_ears_are_ahead_of_the_shoulders(tmp_path, neck, head):
     joints = puppet(np.zeros((5, 2)), 0) * [1, -1, -1]
@@ -382,6 +389,7 @@ def test_the_head_is_upright_although_the_ears_are_ahead_of_the_shoulders(tmp_pa
     np.testing.assert_allclose(read_back(path, 5)["Head"], joints[:, HEAD], atol=1e-4)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("ankle_m", "share"), [(0.07, 1), (0.0, 1), (0.5, 0)])
 def test_the_floor_keeps_a_foot_without_toes_level(tmp_path, ankle_m, share):
     """In the squat, the shanks lean forward by up to 25 degrees."""

@@ -94,6 +94,7 @@ def test_npz_holds_both_poses_and_how_they_project(tmp_path, exported, walk):
         np.testing.assert_allclose(arrays[f"joints_2d_{stage}"], pixels, atol=EXACT_PX)
 
 
+@pytest.mark.slow
 def test_the_example_of_the_documents_prints_the_angle_of_the_knee(tmp_path, walk, provenance):
     joints = walk.copy()
     for name, position in {"hip": (0, 0, 0), "knee": (0, 0.4, 0), "ankle": (0, 0.4, 0.4)}.items():

@@ -48,6 +48,7 @@ def read_bvh(folder, person):
     return read_back(folder / "pose.bvh", 61)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("n_joints", [14, 18])
 def test_the_joints_are_the_bvhs_at_the_videos_times_also_after_a_full_turn(tmp_path, n_joints):
     person = squatter(90, 400, n_joints)
@@ -63,6 +64,7 @@ def test_the_joints_are_the_bvhs_at_the_videos_times_also_after_a_full_turn(tmp_
         assert np.abs(np.diff(values, axis=0)).max() < 0.1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("n_joints", "scale"), [(18, 1), (14, 1), (18, 0.6)])
 def test_the_body_fits_the_skeleton_and_stands_on_the_floor(tmp_path, n_joints, scale):
     glb = save(tmp_path, squatter(n_joints=n_joints, scale=scale))

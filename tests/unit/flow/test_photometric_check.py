@@ -105,6 +105,7 @@ def test_the_motion_of_the_crop_does_not_hide_a_wrong_flow(sign, caplog):
     assert ("does not fit the video" in caplog.text) == (sign < 0)
 
 
+@pytest.mark.slow
 def test_flows_that_are_wrong_in_a_part_of_the_video_get_a_warning(scene, caplog):
     """The squares move forth and back three times. The last third of the flows points backward."""
     frames = scene[0][[0, 1, 2, 3, 4, 3, 2, 1] * 3]

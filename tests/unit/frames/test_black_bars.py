@@ -56,6 +56,7 @@ def test_darkness_is_no_bar():
         assert find_bars(PICTURE * is_lit)[0] == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("focal_length", [None, "27 mm", "300 px"])
 def test_bars_do_not_change_the_distance_of_another_tools_pose(focal_length):
     def locate(*bars):

@@ -18,6 +18,7 @@ def detect(*shots):
     return detect_cuts(np.concatenate(shots).clip(0, 255).astype(np.uint8), 24.0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lengths", [(9, 9), (1, 9, 1), (3, 3, 3, 3), (9, 1, 9), (1, 1), (30, 40)])
 @pytest.mark.parametrize("speed", [0, 2])
 def test_each_cut_is_found_at_its_frame(lengths, speed):
@@ -35,6 +36,7 @@ def test_a_short_insert_is_no_flash():
     assert detect(pan(0), pan(1, 5), pan(0)[::-1]) == [20, 25]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "gains", [[99], [99] * 8, [1.5, 99, 3, 1.5], [0], [0.3] * 20, np.linspace(1, 0.1, 20)]
 )
@@ -54,6 +56,7 @@ def test_a_video_that_shows_each_image_three_times_has_no_cut():
     assert detect(frames.repeat(3, 0)[2:-2]) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("n", [6, 24])
 @pytest.mark.parametrize("through_black", [False, True])
 def test_a_gradual_transition_is_cut_once_near_its_middle(n, through_black):

@@ -114,6 +114,7 @@ def test_where_ten_frames_a_second_are_detected_all_of_them_count():
     assert find_box(keypoints, range(20)) == (260, 160, 131, 281)
 
 
+@pytest.mark.slow
 def test_all_keypoints_count_if_all_are_outliers():
     x = np.random.default_rng(0).integers(1000, 90_000, 20)
     keypoints = make_person(*np.stack([x, 0 * x + 300], -1))
@@ -152,6 +153,7 @@ def test_a_hand_that_goes_out_and_comes_back_stays_inside(fps, out, seconds):
     assert keypoints.joints_2d[..., 0].max() <= x + width - 1
 
 
+@pytest.mark.slow
 @settings(max_examples=15)
 @given(
     fps=st.integers(30, 120),

@@ -162,6 +162,7 @@ def test_a_mirrored_pose_has_left_and_right_swapped(seed):
         np.testing.assert_allclose(mirrored[name][:, MIRRORED], sign * angles[name], atol=1e-6)
 
 
+@pytest.mark.slow
 @given(seeds)
 def test_only_the_vertical_matters_and_that_only_to_what_leans(seed):
     rng = np.random.default_rng(seed)

@@ -131,6 +131,7 @@ def test_only_the_field_that_a_point_leaves_is_read_again():
     assert len(flows.reads) == len(INITIAL_READS) + 1
 
 
+@pytest.mark.slow
 @given(st.integers(0, 10**6), st.integers(0, 20), st.sampled_from([5, 100]))
 def test_patches_of_any_size_give_what_the_whole_fields_do(seed, margin, spread):
     rng = np.random.default_rng(seed)

@@ -41,6 +41,7 @@ def test_tensors_become_arrays_with_their_values_and_layout(tmp_path, dtype):
         np.testing.assert_array_equal(array, tensor.double())
 
 
+@pytest.mark.slow
 def test_the_readers_of_human36m_do_not_import_pytorch():
     metro = Path(__file__).parents[2] / "golden" / "metro_cuda_fixture_results.npz"
     code = f"""

@@ -29,6 +29,7 @@ def turn(axis, degrees):
     return RELATIVE @ Rotation.from_euler(axis, degrees, degrees=True).as_matrix().T
 
 
+@pytest.mark.slow
 @with_and_without_2d
 @pytest.mark.parametrize("pelvis", [0, [0, 0.09, 0.02]], ids=["the hips", "SMPL's pelvis"])
 def test_relative_labels_give_all_errors_but_that_of_the_path(clip, caplog, truth_2d, pelvis):
@@ -38,6 +39,7 @@ def test_relative_labels_give_all_errors_but_that_of_the_path(clip, caplog, trut
     np.testing.assert_allclose(found, expected[list(found)], rtol=1e-6, atol=1e-9)
 
 
+@pytest.mark.slow
 @with_and_without_2d
 @pytest.mark.parametrize(
     ("truth", "message"),
@@ -71,6 +73,7 @@ def keep(points, index):
     return kept
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("in_3d", "in_2d"),
     [(np.s_[:], np.s_[:, :4]), (np.s_[:10], np.s_[10:])],

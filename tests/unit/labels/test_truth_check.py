@@ -44,6 +44,7 @@ def verdict(caplog):
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("crop", [WHOLE, MOVING], ids=["whole", "moving crop"])
 def test_right_labels_get_no_message(verdict, crop, rng):
     noisy = TRUE + rng.normal(0, 0.005, TRUE.shape)
@@ -82,6 +83,7 @@ def test_2d_labels_must_have_the_order_of_the_3d_labels(verdict):
     assert re.search(r"2D.* r_ankle, l_ankle", verdict(TRUE, project(TRUE)[:, exchange(0, 5)]))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("dimensions", [2, 3])
 @pytest.mark.parametrize(
     "joints",
@@ -103,6 +105,7 @@ def test_2d_labels_of_another_resolution_are_refused(verdict, scale, problem):
     assert re.search(f"does not fit the video.*{problem}", verdict(joints_2d=scale * project(TRUE)))
 
 
+@pytest.mark.slow
 def test_evaluate_blames_the_truth_but_not_for_a_bad_estimate(caplog, rng):
     late = JOINTS[5 : T + 5] + rng.normal(0, 0.03, TRUE.shape)
     clip = flowpose.Clip.from_arrays(FRAMES, 25, late, project(late), focal_length=f"{FOCAL_PX} px")
@@ -114,6 +117,7 @@ def test_evaluate_blames_the_truth_but_not_for_a_bad_estimate(caplog, rng):
             flowpose.evaluate(clip, clip.pose, wrong)
 
 
+@pytest.mark.slow
 def test_trusted_labels_are_scored_and_the_table_says_so():
     clip = flowpose.Clip.from_arrays(FRAMES, 25, TRUE, project(TRUE), trust_inputs=True)
     table = flowpose.evaluate(clip, clip.pose, JOINTS[5 : T + 5])

@@ -47,6 +47,7 @@ def read_files():
     return {path: path.read_bytes() for path in Path().rglob("*") if path.is_file()}
 
 
+@pytest.mark.slow
 def test_the_first_call_writes_a_project_that_can_be_moved(study):
     before = read_files()
     command = study("clips", "--truth", "labels/{sequence}.npz")

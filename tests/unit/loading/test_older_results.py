@@ -33,6 +33,7 @@ def study(request, tmp_path):
     return unpack(request.param, tmp_path)
 
 
+@pytest.mark.slow
 def test_a_study_has_the_videos_pixels_and_its_own_scores(study, tmp_path):
     results = flowpose.load(study)["dot"]
     assert list(results) == [INITIAL, PAPER] == list(flowpose.load(study / "dot"))
@@ -77,6 +78,7 @@ def test_the_commands_folder_gives_its_files_again(study, tmp_path):
         people.save(tmp_path / "overlay.mp4")
 
 
+@pytest.mark.slow
 def test_the_commands_folder_has_the_face_the_height_and_the_video(study, tmp_path):
     shutil.unpack_archive(STORED / "format_4.zip", tmp_path / "4")
     people, later = (flowpose.load(home / "command/spot") for home in (tmp_path, tmp_path / "4"))
@@ -85,6 +87,7 @@ def test_the_commands_folder_has_the_face_the_height_and_the_video(study, tmp_pa
     assert people.video.digest == later.video.digest and people.video.source.name == "spot.mkv"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("version", "expected"), [(1, True), (3, True), (4, False)])
 def test_scores_in_the_axes_of_a_crop_have_a_doubt(tmp_path, version, expected):
     result = flowpose.load(unpack(version, tmp_path))["dot"][INITIAL]
@@ -101,6 +104,7 @@ def test_format_1_has_the_rows_names_only_in_its_table(tmp_path):
     assert len(flowpose.load(study)["dot"]["mine"].losses) == 1
 
 
+@pytest.mark.slow
 def test_nothing_is_written_and_neither_pytorch_nor_snakemake_is_imported(tmp_path):
     study = unpack(3, tmp_path)
     before = {path: path.stat().st_mtime_ns for path in tmp_path.rglob("*")}
@@ -153,6 +157,7 @@ def test_all_but_the_flows_opens_when_these_are_deleted(tmp_path):
         _ = result.flows
 
 
+@pytest.mark.slow
 def test_the_clip_has_the_settings_of_the_latest_run(tmp_path, monkeypatch):
     study = unpack(3, tmp_path)
     monkeypatch.chdir(tmp_path)

@@ -47,6 +47,7 @@ def test_the_refinement_starts_at_the_value_of_the_loss():
     }
 
 
+@pytest.mark.slow
 def test_a_network_learns_the_true_motion_from_the_flow_term_alone(rng):
     """The network is a table of each frame's joints, and sees three frames at a time."""
     joints = SCENE.pose.joints_3d + rng.normal(0, 0.02, (T, 14, 3))

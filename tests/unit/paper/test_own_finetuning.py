@@ -87,6 +87,7 @@ def test_all_arguments_of_a_term_share_the_pixels_of_one_window(make, mode):
     assert is_marked(network.model, FITS_FRAMES)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("loss", ["smooth_l1", "l1", "l2"])
 def test_a_term_can_take_the_place_of_the_built_in_one(loss):
     networks = make_network(), make_network()
@@ -143,6 +144,7 @@ def test_a_wrong_key_or_function_is_named(keys, error, message):
         run(**keys)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mode", ["fast", "exact"])
 def test_a_target_that_returns_the_built_in_one_changes_nothing(mode):
     expected = run(make_raft(), mode=mode)
@@ -151,6 +153,7 @@ def test_a_target_that_returns_the_built_in_one_changes_nothing(mode):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "unknown",
     [
@@ -165,6 +168,7 @@ def test_an_unknown_target_is_the_initial_flow(unknown):
     np.testing.assert_allclose(run(target="initial_flow"), expected, rtol=1e-5)
 
 
+@pytest.mark.slow
 def test_the_window_has_the_stick_figure_and_whatever_else_the_target_draws():
     def measure_window(target):
         def term(flow, joints_2d):
@@ -200,6 +204,7 @@ def test_a_target_is_made_once_for_each_pair_from_its_own_seeded_arguments():
     assert not np.allclose(run(target=target, epochs=2, seed=1), first, rtol=0.01)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mode", ["fast", "exact"])
 def test_patterns_choose_among_the_weights_that_the_mode_trains(mode):
     all_trained, raft = list_changed(make_raft(), mode=mode), make_raft()

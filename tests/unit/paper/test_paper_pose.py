@@ -188,12 +188,14 @@ def test_estimates_without_such_a_camera_get_one_that_fits(body):
     np.testing.assert_allclose(result.joints_2d, pose.joints_2d, atol=1e-3)
 
 
+@pytest.mark.slow
 def test_joints_move_as_the_flow_does(body):
     pose = refine(*standing_still(body), [1.5, -0.5], weights=ZERO_WEIGHTS | {"flow": 1}, steps=400)
     motion = np.diff(pose.joints_2d, axis=0)
     np.testing.assert_allclose(motion, np.broadcast_to([1.5, -0.5], motion.shape), atol=0.05)
 
 
+@pytest.mark.slow
 def test_joints_go_to_where_they_were_detected(body):
     """Confidences only tell whether there is a detection."""
     pose, keypoints = standing_still(body, shift=(2, -1))

@@ -122,6 +122,7 @@ def frames():
     return np.random.default_rng(0).integers(0, 255, (3, SIDE, SIDE, 3), np.uint8)
 
 
+@pytest.mark.slow
 def test_finetuning_takes_one_step_of_adam_per_pair(frames, device):
     """As a plain loop over torchvision's forward pass takes them."""
     torch.manual_seed(0)

@@ -42,6 +42,7 @@ def refine(residual=None, weight=1.0, **settings):
     return refine_as_authors(*GIVEN, CAMERA, TIME, steps=20, **settings)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "residual"),
     [("flow", "joints_2d.diff(dim=0) - flow"), ("temporal", "joints_3d.diff(dim=0)")],
@@ -55,6 +56,7 @@ def test_a_users_copy_of_a_term_does_what_that_term_does(name, residual):
     assert np.abs(built_in.joints_3d - own.joints_3d).mean() < 0.01 * change
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "residual",
     [
@@ -126,6 +128,7 @@ def test_a_wrong_argument_is_named():
         refine_with(lambda joints_2d, keypoint: joints_2d - keypoint)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "line", ["torch.set_grad_enabled(False)", "torch.set_default_dtype(torch.float16)"]
 )

@@ -27,6 +27,7 @@ def film(frames, shift, turns):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("speed", [0, 0.2])
 def test_people_keep_their_places_on_one_ground_while_the_camera_turns(speed):
     """The first has left when the third comes."""
@@ -44,6 +45,7 @@ def test_people_keep_their_places_on_one_ground_while_the_camera_turns(speed):
     np.testing.assert_allclose([first[1], second[1], third[1]], 0.07, atol=0.05)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("with_height", "sizes"), [((), [0.65, 1]), ((1,), [1, 1 / 0.65])])
 def test_the_common_ground_gives_the_size_of_a_child(with_height, sizes):
     """The child looks like an adult who is farther away, and below the ground."""
@@ -58,6 +60,7 @@ def test_the_common_ground_gives_the_size_of_a_child(with_height, sizes):
     np.testing.assert_allclose(np.ptp(heights, axis=1) / np.ptp(JOINTS[0, :, 1]), sizes, rtol=0.1)
 
 
+@pytest.mark.slow
 def test_people_get_a_common_ground_although_a_travelling_camera_hides_their_contacts():
     camera, travelling = [0, 0, -4], CameraEstimate(travels=np.ones(len(TIME), bool))
     poses = {}
@@ -74,6 +77,7 @@ def film_without_contacts(joints):
     return changed(person, contact=np.zeros_like(person.contact))
 
 
+@pytest.mark.slow
 def test_a_child_without_contacts_gets_its_size():
     """The feet of a skating child never rest."""
     camera = [0, 0, -4]
@@ -82,6 +86,7 @@ def test_a_child_without_contacts_gets_its_size():
     np.testing.assert_allclose(child, adult, atol=0.03)
 
 
+@pytest.mark.slow
 def test_a_person_who_hangs_beside_a_standing_one_stays_in_the_air():
     """A scale that put the hanging feet on the ground would change the size of one of the two."""
     hanging = np.repeat(JOINTS[:1] + [1, -0.4, 0], len(TIME), axis=0)
@@ -94,6 +99,7 @@ def test_a_person_who_hangs_beside_a_standing_one_stays_in_the_air():
         assert placed[number].joints_world[0, 0, 1] == pytest.approx(ankle_height, abs=0.05)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("scale", "with_height"), [(3, ()), (1.5, (1, 2))])
 def test_a_person_who_cannot_be_scaled_is_not_under_the_ground(scale, with_height):
     camera = [0, 0, -4]
@@ -102,6 +108,7 @@ def test_a_person_who_cannot_be_scaled_is_not_under_the_ground(scale, with_heigh
     assert lowest[1] == pytest.approx(0, abs=0.15) and lowest[0] > -0.1
 
 
+@pytest.mark.slow
 def test_an_unsure_track_neither_tilts_nor_scales_a_sure_one():
     tilted = JOINTS @ Rotation.from_euler("z", 20, degrees=True).as_matrix() + [1, -0.3, 0]
     sure, unsure = filmed(JOINTS, TIME), changed(filmed(tilted, TIME), track=TrackInfo(doubt="low"))
@@ -109,6 +116,7 @@ def test_an_unsure_track_neither_tilts_nor_scales_a_sure_one():
     np.testing.assert_allclose(placed.joints_world[..., 1], sure.joints_world[..., 1], atol=0.01)
 
 
+@pytest.mark.slow
 def test_people_of_two_shots_keep_their_sizes_and_stand_on_the_ground():
     """The second camera is higher by 0.4 m."""
     turns = np.tile(np.eye(3), (len(TIME), 1, 1))

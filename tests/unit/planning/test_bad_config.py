@@ -25,6 +25,7 @@ def plan(config, target=TABLE):
     return {job.rule for job in plans.plan(config, [target]).values()} - {"write_settings"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("key", "path", "nearby"),
     [

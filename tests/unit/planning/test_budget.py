@@ -67,6 +67,7 @@ def count_jobs(config, changed=()):
     return Counter(job.kind.removesuffix(" of a flow") for video in videos for job in video.jobs)
 
 
+@pytest.mark.slow
 def test_a_study_a_sweep_and_an_added_video_have_the_jobs_that_snakemake_plans():
     for config, video in (STUDY, "a"), (SWEEP, "a"), (SWEEP, "c"):
         touch(f"clips/{video}.mp4")
@@ -75,6 +76,7 @@ def test_a_study_a_sweep_and_an_added_video_have_the_jobs_that_snakemake_plans()
         assert not count_jobs(config, ["tables"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("key", "trainings", "scores"),
     [
@@ -116,6 +118,7 @@ def test_the_table_has_the_weights_and_says_what_is_a_guess(has_gpu):
     assert sum(counts[:-1]) == counts[-1] and len(text.splitlines()) < 20
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("cycles", "pose"), [(1, "pose_0.h5"), (3, "fast/paper/pose_2.h5")])
 def test_a_drawn_control_needs_only_the_pose_on_which_the_last_cycle_trains(cycles, pose):
     config = STUDY | {"methods": [PAPER | {"algorithm": "drawn-paper", "cycles": cycles}]}

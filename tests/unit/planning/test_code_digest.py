@@ -184,6 +184,7 @@ def runs(python) -> bool:
 PYTHONS = [shutil.which(f"python3.{minor}") for minor in (11, 12, 13, 14)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "python", [sys.executable, *(path for path in PYTHONS if path and runs(path))]
 )

@@ -127,6 +127,7 @@ def test_code_that_is_imported_on_demand_counts():
     assert "flow.sparse.measurement" in list_modules("assemble_estimates")
 
 
+@pytest.mark.slow
 def test_a_flow_without_a_network_does_not_import_pytorch():
     modules = (
         "flowpose.flow.networks.opening, flowpose.flow.estimate_flow, flowpose.guided.adapt_flow"

@@ -66,6 +66,7 @@ def schema():
     return jsonschema.Draft202012Validator(content)
 
 
+@pytest.mark.slow
 def test_the_schema_takes_a_list_only_in_place_of_a_number_or_a_width(schema):
     assert schema.is_valid({"finetunings": {"a": {"max_steps": [1, None], "limb_width": ["2 px"]}}})
     assert schema.is_valid({"refinements": {"a": {"weights": {"flow": [0, 1]}}}})
@@ -73,6 +74,7 @@ def test_the_schema_takes_a_list_only_in_place_of_a_number_or_a_width(schema):
     assert not schema.is_valid({"flows": {"a": {"iterations": [0]}}})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(CONFIGS))
 def test_configs_of_this_repository_fit_the_model_and_its_schema(
     name, schema, tmp_path, monkeypatch

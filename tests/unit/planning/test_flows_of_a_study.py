@@ -14,6 +14,7 @@ def video(tmp_path, monkeypatch):
     touch("a.mp4", "my.py")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("flow", "finetuning", "readers"),
     [
@@ -35,6 +36,7 @@ def test_a_job_declares_the_earlier_flow_only_if_it_reads_it(flow, finetuning, r
     assert found == {"refine_pose_paper", *readers, *(f"{rule}_again" for rule in readers)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("finetuning", "n_jobs"), [("no-steps", 0), ("exact-no-steps", 2)])
 def test_a_control_has_finetuning_jobs_only_if_it_adapts_batch_norm(finetuning, n_jobs):
     config = {"videos": "a.mp4", "methods": [{"algorithm": "paper", "finetuning": finetuning}]}

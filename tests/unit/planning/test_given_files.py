@@ -47,6 +47,7 @@ def test_the_digest_of_a_folder_is_of_all_files_in_it(tmp_path):
     assert len(set(digests)) == 3
 
 
+@pytest.mark.slow
 def test_a_file_is_read_again_only_if_it_has_changed_also_by_another_process(tmp_path, monkeypatch):
     read, digests = [], []
     monkeypatch.setattr(hashes, "sha256", lambda path: read.append(path) or sha256(path))

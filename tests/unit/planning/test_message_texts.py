@@ -142,6 +142,7 @@ OTHER_TEXTS = ("Keypoints by flowpose", "the network", "no truth", "a tensor", "
 OTHER_TEXTS += ("  For joint angles", "ignored as an outlier", " is ", "T a b")
 
 
+@pytest.mark.slow
 def test_no_sentence_is_left_in_the_hashed_code_of_the_costly_jobs():
     """If this fails for a new message, give its variable or its function the type `Message`."""
     readers = (reader.module for formats in FORMATS.values() for reader in formats.values())

@@ -60,6 +60,7 @@ def test_each_row_is_compared_with_its_initial_estimate():
     ]
 
 
+@pytest.mark.slow
 def test_methods_share_their_common_results():
     methods = [*EXAMPLE["methods"], EXAMPLE["methods"][1] | {"refinement": "paper-without-flow"}]
     jobs = plan(EXAMPLE | {"methods": methods}, ["results/table.csv"])

@@ -153,6 +153,7 @@ def ptlflow(tmp_path, monkeypatch):
     return configure({"model": "ptlflow:gma", "weights": "things"})
 
 
+@pytest.mark.slow
 def test_a_named_checkpoint_of_ptlflow_is_fetched_like_other_weights(ptlflow):
     jobs, file = plan(ptlflow, [FLOW]), "resources/downloads/ptlflow.checkpoints/gma/things.ckpt"
     assert file in read_dataset(ptlflow).list_downloads()

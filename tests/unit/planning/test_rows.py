@@ -32,6 +32,7 @@ def test_each_video_has_its_picture_and_the_study_shows_one_with_labels():
         assert "results/mine/b/frames.h5" in jobs[f"results/mine/{figure}.png"].inputs
 
 
+@pytest.mark.slow
 def test_a_curve_has_every_cycle_and_needs_no_further_training():
     curves = describe_cycles(read_dataset(STUDY).comparison)["curves"]
     paper = "paper.mediapipe.raft-int8.{}.paper.{}".format

@@ -47,6 +47,7 @@ def test_rates_are_rows_and_seeds_are_runs_with_their_own_settings():
     assert not list_warnings(dataset, {"finetunings": {"fast": {}}})
 
 
+@pytest.mark.slow
 def test_a_new_value_or_list_adds_only_its_own_jobs():
     def list_results(**fast):
         jobs = plan(make_config(PAPER, CONTROL, fast=fast), ["results/table.csv"])
@@ -239,6 +240,7 @@ def test_sweeps_without_a_common_value_are_not_compared():
         read(PAPER, own, finetunings=finetunings)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("n_cycles", "n_seeds"), [(100, 1), (50, 3), (3, 50)])
 def test_the_limit_covers_the_lists_of_a_method_and_of_its_presets_together(n_cycles, n_seeds):
     entry = PAPER | {"cycles": list(range(1, n_cycles + 1))}

@@ -45,6 +45,7 @@ def trains_again(tmp_path, monkeypatch):
     code_digest.digest_modules.cache_clear()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("module", "edit"),
     [
@@ -62,6 +63,7 @@ def test_messages_and_other_modules_cost_no_training(trains_again, module, edit)
     assert not trains_again(module, edit)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "module",
     [

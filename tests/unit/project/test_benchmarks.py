@@ -24,12 +24,14 @@ from flowpose.settings import Export
 from tools import ROOT
 
 
+@pytest.mark.slow
 def test_baseline_gives_the_golden_losses():
     case = golden_check.Case(ROOT / "tests" / "golden" / "pose_s0_60.npz")
     losses = refine_frame_by_frame(case.pose, case.keypoints, case["flow"], steps=10)
     np.testing.assert_allclose(losses, case["loss"][:10], rtol=1e-6)
 
 
+@pytest.mark.slow
 def test_flow_baseline_takes_the_steps_that_we_take(monkeypatch):
     monkeypatch.setattr(reference_flow, "ITERATIONS", 3)
     torch.manual_seed(0)
@@ -71,6 +73,7 @@ def test_the_wide_benchmark_times_every_export_of_the_command():
     assert {command[-1] for command in commands} == set(get_args(Export))
 
 
+@pytest.mark.slow
 def test_a_programs_cost_includes_its_children(tmp_path):
     child = "import time\nwhile time.process_time() < 0.2: pass"
     parent = f"import subprocess, sys; subprocess.run([sys.executable, '-c', {child!r}])"

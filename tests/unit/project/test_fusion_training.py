@@ -42,6 +42,7 @@ def examples(files):
     ]
 
 
+@pytest.mark.slow
 def test_the_true_flow_of_an_example_explains_its_images_best(examples):
     shifts = np.float32([(0, 0), (2, 0), (-2, 0), (0, 2), (0, -2)])
     for example in examples:

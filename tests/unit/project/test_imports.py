@@ -4,9 +4,12 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 SCRIPTS = Path(__file__).parents[3] / "workflow" / "scripts"
 
 
+@pytest.mark.slow
 def test_planning_needs_only_what_comes_with_snakemake():
     """With --sdm conda, the packages of the jobs are not installed beside Snakemake."""
     modules = ", ".join(f"planning.{path.stem}" for path in SCRIPTS.glob("planning/[!_]*.py"))
@@ -18,6 +21,7 @@ def test_planning_needs_only_what_comes_with_snakemake():
     subprocess.run([sys.executable, "-c", code], cwd=SCRIPTS, check=True)
 
 
+@pytest.mark.slow
 def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
     """PyTorch takes seconds, parts of SciPy one, several times what the others take together."""
     modules = [
@@ -55,6 +59,7 @@ def test_no_job_waits_for_what_takes_long_to_import_and_is_not_needed():
     assert done.stdout == "set()\n"
 
 
+@pytest.mark.slow
 def test_an_export_does_not_wait_for_pandas():
     names = "bvh", "glb", "markers", "pose_formats"
     modules = ", ".join(f"flowpose.exports.{name}" for name in names)

@@ -7,6 +7,7 @@ import pytest
 from tools import pages, readme_figures
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "is_source"),
     [

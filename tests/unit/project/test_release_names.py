@@ -8,12 +8,15 @@ import inspect
 import pkgutil
 import re
 import subprocess
+from collections import Counter
 from pathlib import Path
 
 import nbformat
 import pytest
 import yaml
+from mini_sintel import SCENES
 from plans import plan, touch
+from snakemake.utils import update_config
 
 import flowpose
 
@@ -96,3 +99,17 @@ def test_the_comparison_of_two_networks_has_the_trainings_of_its_page(tmp_path, 
     rules = [job.rule for job in plan(config, ["results/compare/table.csv"]).values()]
     # Two estimators by two networks. The four controls get flows, but no finetuning.
     assert (rules.count("finetune"), rules.count("estimate_finetuned_flow")) == (4, 8)
+
+
+def test_both_configs_of_sintel_are_planned_as_they_are(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for scene in SCENES:
+        for kind, suffix in ("final", "png"), ("flow", "flo"), ("occlusions", "png"):
+            touch(*(f"data/sintel/training/{kind}/{scene}/frame_{n}.{suffix}" for n in (1, 2, 3)))
+    config, counts = {}, []
+    for name in "sintel", "sintel_paper":
+        update_config(config, yaml.safe_load((ROOT / f"config/{name}.yaml").read_text()))
+        counts.append(Counter(job.rule for job in plan(config, ["all"]).values()))
+    guided, paper = counts
+    assert guided["find_people"] == guided["adapt_flow"] == guided["score_true_flow"] == 4
+    assert paper["find_people"] == paper["finetune_again"] == 4 and "adapt_flow" not in paper

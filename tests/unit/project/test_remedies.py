@@ -12,6 +12,7 @@ from flowpose._utils.syntax import describe_tree
 from flowpose.home import SCRIPTS
 
 
+@pytest.mark.slow
 def test_no_message_needs_make_or_a_page_of_the_docs():
     needs_a_clone = re.compile(r"docs/|\.venv|(run |`)make \w|install \"\.|--configfile config/")
     texts = []

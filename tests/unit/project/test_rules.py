@@ -54,6 +54,7 @@ def test_a_rule_that_is_used_again_with_other_inputs_keeps_its_settings():
         assert set(settings.findall(inputs)) >= set(settings.findall(RULES[rule])), rule
 
 
+@pytest.mark.slow
 def test_the_workflow_neither_reads_nor_patches_the_internals_of_snakemake():
     forbidden = [
         # The settings, such as dag_settings, are classes of Snakemake's public API.

@@ -111,6 +111,7 @@ def build():
 """
 
 
+@pytest.mark.slow
 def test_an_own_network_is_paired_with_the_stored_errors_of_each_clip(tmp_path, monkeypatch):
     """The points move by (2, 0) px, so the network errs by 5 px. RAFT errs by 4 to 0 px."""
     monkeypatch.chdir(tmp_path)
@@ -263,6 +264,7 @@ def test_a_cut_counts_only_at_its_frame_and_a_dissolve_only_once():
     assert scores == {"hits": 1, "cuts": 2, "gradual": 1, "dissolves": 2, "false": 2}
 
 
+@pytest.mark.slow
 def test_parkours_camera_and_delay_are_found_from_the_keypoints():
     """Only then does an exact pose have no error."""
     joints, time = squats(2, fps=25)

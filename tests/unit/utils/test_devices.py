@@ -51,6 +51,7 @@ def two_gpus(monkeypatch, tmp_path):
     return gpus
 
 
+@pytest.mark.slow
 def test_a_process_shares_its_gpu_until_the_last_use_ends(two_gpus, tmp_path):
     first, second = ExitStack(), ExitStack()
     assert [stack.enter_context(compute_device("cuda")).index for stack in (first, second)] == [
@@ -197,6 +198,7 @@ def test_a_gpu_without_kernels_is_an_error_unless_the_device_is_auto(two_gpus, n
         assert device == torch.device("cpu")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("old", [0, 1])
 def test_an_old_display_card_is_skipped(two_gpus, old):
     vars(two_gpus[old]).update(name="Quadro P400", major=6, minor=1)
@@ -204,6 +206,7 @@ def test_an_old_display_card_is_skipped(two_gpus, old):
         assert device == torch.device("cuda", 1 - old)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("free", [9, 1, None])
 def test_the_gpu_with_the_most_free_memory_is_taken_and_kept(two_gpus, free):
     two_gpus[0].free = free
@@ -241,6 +244,7 @@ def hold(indices):
         time.sleep(30)
 
 
+@pytest.mark.slow
 def test_each_job_has_its_own_gpu_or_waits_until_a_killed_job_gives_one_back(two_gpus, monkeypatch):
     context = multiprocessing.get_context("fork")
     indices = context.Queue()
@@ -263,6 +267,7 @@ def test_the_command_for_old_gpus_has_the_oldest_allowed_pytorch_and_is_in_the_d
     assert f"python {' '.join(words)}\n" in (HOME / "docs/how-to/cluster.md").read_text()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "text"),
     [
@@ -290,6 +295,7 @@ def test_the_error_for_a_full_gpu_says_what_to_do(two_gpus, kind, text):
     assert re.match(message, describe_error(kind(text), "walk.mp4"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "error",
     [
@@ -317,6 +323,7 @@ def test_tf32_is_allowed_only_on_request_and_the_callers_settings_return(fast):
     assert read_settings() == before
 
 
+@pytest.mark.slow
 def test_convolutions_still_follow_a_precision_that_the_caller_sets_later():
     """Only a new process has the state in which they do."""
     code = """if True:

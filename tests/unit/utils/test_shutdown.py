@@ -1,9 +1,12 @@
 import subprocess
 import sys
 
+import pytest
+
 from flowpose.home import SCRIPTS
 
 
+@pytest.mark.slow
 def test_a_process_with_torchvision_ends_with_its_own_message_alone():
     code = """if True:
         import atexit, sys, torchvision

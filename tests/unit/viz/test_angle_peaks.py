@@ -71,6 +71,7 @@ def test_a_count_says_whether_it_may_be_too_low(size, hidden, is_uncertain, expe
     assert (table["repetitions"], table["repetitions_uncertain"]) == expected
 
 
+@pytest.mark.slow
 def test_the_page_has_no_peak_of_a_hidden_limb(tmp_path):
     """The left ankle is hidden in the first of two squats, and the right toe in the second."""
     joints, time = squats(2)
@@ -87,6 +88,7 @@ def test_the_page_has_no_peak_of_a_hidden_limb(tmp_path):
     assert [line["peaks"] for line in charts["Elbow flexion"]] == [[], []]
 
 
+@pytest.mark.slow
 def test_the_csv_file_has_the_table_of_the_page(tmp_path):
     """The knees bend to 60 and 80 degrees. The left ankle is hidden the first time."""
     time = np.arange(120) / 30

@@ -57,6 +57,7 @@ def read_curves(files, **changes):
     return {metric.title: {k: v.T for k, v in curves.items()} for metric, curves in errors}
 
 
+@pytest.mark.slow
 def test_with_a_truth_there_are_errors_before_and_after(results, walk):
     charts = read_curves(results(walk))
     errors = ["MPJPE", "2D error", "Accel. error", "2D velocity error", "EPE at the joints"]
@@ -73,6 +74,7 @@ def test_with_a_truth_there_are_errors_before_and_after(results, walk):
     np.testing.assert_allclose(error_2d[:, :14], np.tile(np.arange(1.0, 15), (N, 1)), atol=1e-3)
 
 
+@pytest.mark.slow
 def test_values_are_drawn_at_the_first_of_two_or_the_middle_of_three_frames(results, walk):
     charts = read_curves(results(walk))
     epe = charts["EPE at the joints"]
@@ -83,6 +85,7 @@ def test_values_are_drawn_at_the_first_of_two_or_the_middle_of_three_frames(resu
     assert valid.tolist() == [False, True, True, True, True, False]
 
 
+@pytest.mark.slow
 def test_missing_joints_are_gaps_but_interpolated_frames_are_scored(results, walk):
     true = walk.copy()
     true[2, WRIST] = np.nan
@@ -91,6 +94,7 @@ def test_missing_joints_are_gaps_but_interpolated_frames_are_scored(results, wal
     assert not unknown[:, -1].any()
 
 
+@pytest.mark.slow
 def test_joints_of_the_truth_are_found_by_name(results, walk):
     """Here the truth has them in reverse order."""
     truth = GroundTruth(walk, walk[..., :2], METRO_14.joints[::-1], TIME)
@@ -113,12 +117,14 @@ def test_remarks_say_what_was_done(results, walk):
     ]
 
 
+@pytest.mark.slow
 def test_an_error_chart_has_the_first_sentence_of_its_definition(results, walk, tmp_path):
     chart = read_data(draw_results(tmp_path, results(walk)))["evaluation"]["charts"][0]
     assert "MPJPE" in chart["title"] and "ground truth" in chart["summary"]
     assert "Ionescu" not in chart["summary"]
 
 
+@pytest.mark.slow
 def test_the_angle_charts_have_the_truth_and_the_initial_estimate(results, walk, tmp_path):
     page = draw_results(tmp_path, results(walk))
     truth, before, after = read_data(page)["people"][0]["angles"]["Trunk lean right"]
@@ -129,6 +135,7 @@ def test_the_angle_charts_have_the_truth_and_the_initial_estimate(results, walk,
     assert not re.search("https?:", page.read_text())
 
 
+@pytest.mark.slow
 def test_without_a_truth_only_the_page_has_the_initial_estimate(results, walk, tmp_path):
     pose = read_result(results(walk))
     page, overlay = tmp_path / "page.html", tmp_path / "overlay.mp4"
@@ -142,6 +149,7 @@ def test_without_a_truth_only_the_page_has_the_initial_estimate(results, walk, t
     assert np.array_equal(*images) and np.ptp(images[0], axis=2).max() > 60
 
 
+@pytest.mark.slow
 def test_the_true_lean_does_not_turn_with_the_camera(results, walk):
     files = results(walk)
     evaluation, pose = evaluate(files), read_result(files)
@@ -153,6 +161,7 @@ def test_the_true_lean_does_not_turn_with_the_camera(results, walk):
     np.testing.assert_allclose(actual["trunk lean right"], expected["trunk lean right"], atol=1e-3)
 
 
+@pytest.mark.slow
 def test_without_cycles_and_truth_nothing_is_made_up(results, walk, tmp_path):
     data = read_data(draw_results(tmp_path, results(np.nan * walk, cycles=0)))
     charts = data["evaluation"]["charts"]
@@ -167,6 +176,7 @@ def test_without_cycles_and_truth_nothing_is_made_up(results, walk, tmp_path):
     assert image.shape == (2 * HEIGHT, WIDTH, 3)
 
 
+@pytest.mark.slow
 def test_a_method_without_flow_shows_none(results, walk, tmp_path):
     files = results(walk) | {"flows": []}
     with h5py.File(files["scores"][1], "r+") as h5:
@@ -176,6 +186,7 @@ def test_a_method_without_flow_shows_none(results, walk, tmp_path):
     assert decode(tmp_path / "overlay.mp4", range(1))[1].shape == (1, HEIGHT, WIDTH, 3)
 
 
+@pytest.mark.slow
 def test_the_overlay_has_the_poses_and_the_flows_of_a_crop_that_moves(
     results, walk, tmp_path, monkeypatch
 ):
@@ -212,6 +223,7 @@ def test_the_overlay_has_the_poses_and_the_flows_of_a_crop_that_moves(
     np.testing.assert_allclose(images[:, 2 * HEIGHT + 100, 100], after, atol=12)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("shape", "message"),
     [((9, HEIGHT, WIDTH), r"\b10\b"), ((12, 32, 64), "64 x 32.*320")],
@@ -226,6 +238,7 @@ def test_another_video_is_refused(results, walk, tmp_path, shape, message):
     assert not list(tmp_path.glob("*overlay*"))
 
 
+@pytest.mark.slow
 def test_the_page_alone_imports_nothing_of_the_evaluation():
     slow = (
         "matplotlib",

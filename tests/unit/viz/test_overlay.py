@@ -33,6 +33,7 @@ def test_the_overlay_keeps_the_size_up_to_1080p(tmp_path, size, expected):
     assert boxes == [(0, 0, *expected)]
 
 
+@pytest.mark.slow
 def test_only_the_main_person_has_angles_and_they_are_at_their_joints(tmp_path, monkeypatch):
     """The squat is deepest in frame 30. The left ankle is hidden."""
     joints, time = squats(1)
@@ -75,6 +76,7 @@ def check_apart_and_inside(boxes, size):
     assert boxes.min() >= 0 and (boxes[..., 2:] <= size).all()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("x", [0, -1.2])
 def test_the_labels_of_a_squat_neither_overlap_nor_jump(tmp_path, boxes, x):
     """Two people are in one place, in the middle or at an edge. Both knees are in one place too."""
@@ -90,6 +92,7 @@ def test_the_labels_of_a_squat_neither_overlap_nor_jump(tmp_path, boxes, x):
     assert (np.abs(np.diff(placed, axis=1)).max(2) > 16).sum(1).max() <= 2
 
 
+@pytest.mark.slow
 def test_no_label_covers_a_raised_foot(tmp_path, boxes):
     """The heels kick up behind the knees in turns, as a runner's do."""
     time = np.arange(45) / 30
@@ -129,6 +132,7 @@ def test_the_arc_goes_from_the_straight_limb_to_the_bent_one(turns):
     assert image[y, x].any(1).tolist() == [True, False, False, False]
 
 
+@pytest.mark.slow
 def test_the_page_lifts_a_pose_only_while_it_is_below_the_ground(tmp_path):
     joints, time = squats(1)
     person, page = filmed(joints, time), tmp_path / "page.html"
@@ -141,6 +145,7 @@ def test_the_page_lifts_a_pose_only_while_it_is_below_the_ground(tmp_path):
     np.testing.assert_allclose(drawn_cm, true_cm.clip(0), atol=0.06)
 
 
+@pytest.mark.slow
 def test_the_page_has_the_resting_heels_and_toes_of_each_frame(tmp_path):
     joints, time = squats(1)
     joints[30:, [5, 16, 17], 1] -= 0.03 * np.arange(31)[:, None]

@@ -1,6 +1,7 @@
 """The frame at which the page opens."""
 
 import numpy as np
+import pytest
 from page_content import read_data
 from puppet import black_video, changed, filmed, puppet
 
@@ -8,6 +9,7 @@ from flowpose.frames.video.source import VideoSource
 from flowpose.viz.page import draw_page
 
 
+@pytest.mark.slow
 def test_the_page_opens_while_the_main_person_moves_and_not_at_a_glitch(tmp_path):
     """Person 1 comes in frame 20, has a glitch in frame 30, and walks from frame 50 to 60."""
     time, still = np.arange(80) / 30, puppet(np.zeros((80, 2)), 0) + [0, 0, 4]

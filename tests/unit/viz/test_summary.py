@@ -33,6 +33,7 @@ def list_numbers(text):
     return [float(number) for number in re.findall(r"\d+(?:\.\d+)?", text)]
 
 
+@pytest.mark.slow
 def test_the_first_sentence_says_what_was_found_and_a_good_pose_has_no_caveats():
     text = summarise(TrackInfo(1))
     assert "one person" in text and list_numbers(text) == [0, 6]
@@ -41,12 +42,14 @@ def test_the_first_sentence_says_what_was_found_and_a_good_pose_has_no_caveats()
     assert list_caveats(hide()) == []
 
 
+@pytest.mark.slow
 def test_people_who_are_not_shown_are_counted():
     text = summarise(TrackInfo(2, 3))
     assert "person=1" in text and list_numbers(text) == [4, 0, 6, 2, 1]
     assert list_numbers(summarise(TrackInfo(1, 3), TrackInfo(2, 3))) == [4, 0, 6, 2]
 
 
+@pytest.mark.slow
 def test_an_unsure_track_is_not_called_a_person():
     unsure = TrackInfo(3, n_other_people=1, doubt="it is dim")
     assert re.search(r"one person.*one unsure", summarise(TrackInfo(1), unsure))
@@ -73,6 +76,7 @@ def test_a_short_track_has_the_seconds_of_its_video():
     assert list_numbers(caveat) == [10]
 
 
+@pytest.mark.slow
 def test_limbs_are_not_called_hidden_while_the_person_is_away():
     pose = changed(hide(r_wrist=[(4, 5)]), estimated=(TIME < 0.5) | (TIME >= 2))
     text = list_caveats(pose)[0]
@@ -85,6 +89,7 @@ def test_two_gaps_are_listed_and_more_are_counted():
     assert re.search(r"legs.*left arm", text) and list_numbers(text) == [1, 2, 3, 4, 3, 0.5, 5.5]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("n_frames", "n_sentences"), [(6, 0), (9, 1)])
 def test_a_gap_of_less_than_a_quarter_of_a_second_is_not_mentioned(n_frames, n_sentences):
     estimated = np.ones(len(TIME), bool)

@@ -152,6 +152,7 @@ def test_a_missing_person_is_refused(place):
         follow(place(FRAMES, 400), person=2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("person", "index"), [("largest", 0), (2, 1)])
 @pytest.mark.parametrize("has_pose", [False, True])
 def test_the_crop_and_the_pose_are_of_the_same_person(place, body, caplog, has_pose, person, index):
@@ -179,6 +180,7 @@ def test_somebody_who_moves_outranks_a_larger_person_who_rests(place):
     assert follow(dancer, place(FRAMES, 1000, px_per_m=260))[1] == {1}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_ids", [False, True])
 def test_the_work_grows_in_proportion_to_the_people(place, has_ids):
     def count_calls(n_people):

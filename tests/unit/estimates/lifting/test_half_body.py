@@ -29,6 +29,7 @@ def measure_trunk(person):
     return norm(person.main_joints[NECK] - person.main_joints[HIPS].mean(0))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("camera", "has_bar"), [(3, False), (4, True)])
 def test_legs_below_the_picture_are_not_seen_and_the_trunk_keeps_its_size(
     downloads, camera, has_bar

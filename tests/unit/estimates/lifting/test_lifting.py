@@ -56,6 +56,7 @@ def test_finds_the_pose_of_a_walking_person(walk, confidence):
     assert 0.04 < error.mean() < 0.08
 
 
+@pytest.mark.slow
 def test_combines_what_it_knows_with_another_estimate(walk, confidence, rng):
     """The other estimate has the wrong depths, and another size."""
     rays, time, pose = walk

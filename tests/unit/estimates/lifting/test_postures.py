@@ -75,6 +75,7 @@ def test_a_mirrored_example_is_as_easy_as_the_example(rng):
     assert mirrored != plain and mirrored == pytest.approx(plain, rel=0.05)
 
 
+@pytest.mark.slow
 def test_soap_learns_from_correlated_inputs_faster_than_adam():
     generator = torch.Generator().manual_seed(0)
     inputs = torch.randn(200, 1, generator=generator)

@@ -5,6 +5,7 @@ import runpy
 from pathlib import Path
 
 import numpy as np
+import pytest
 from textured_man import FOCAL_PX, JOINTS, draw_frames, project
 
 import flowpose
@@ -15,6 +16,7 @@ from flowpose.io.joints.plausibility import ADULT_LIMB_M, measure_limb_length
 SCRIPT = Path(__file__).parents[4] / "docs/examples/estimators/from_motionbert.py"
 
 
+@pytest.mark.slow
 def test_a_pose_in_px_gets_the_size_of_an_adult_and_keeps_its_shape(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     px_per_m = FOCAL_PX / JOINTS[..., 2].mean(1)

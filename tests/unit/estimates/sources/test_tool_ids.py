@@ -120,6 +120,7 @@ def write(format, folder, rows, draw):
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "format",
     [
@@ -246,6 +247,7 @@ def count(rows, name):
     return [(t, x, name(next(counters[t]))) for t, x, _ in rows]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [int, lambda i: i + 1, "person_{}".format], ids=["0", "1", "text"])
 @pytest.mark.parametrize(
     "rows",

@@ -154,6 +154,7 @@ def test_another_encoding_is_refused(load):
         load(CLEAN.replace("RHip", "Hüfte"), encoding="cp1252")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("selected", [range(N), range(1, N), range(7, 26, 3)])
 def test_our_own_export_reads_back(tmp_path, selected):
     joints, time = squats(1)

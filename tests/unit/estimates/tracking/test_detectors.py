@@ -88,6 +88,7 @@ class Doubtful(FakeMediaPipe):
         return super().infer(image)._replace(score=0.65 if image.max() > 240 else 0.0)
 
 
+@pytest.mark.slow
 def test_a_doubtful_pose_has_a_low_confidence_and_counts_only_if_the_track_goes_on():
     images = draw_spot(40)
     images[10:15] = images[20:] = 0.9 * images[0]
@@ -96,6 +97,7 @@ def test_a_doubtful_pose_has_a_low_confidence_and_counts_only_if_the_track_goes_
     assert np.flatnonzero(people.confidence.max(1) < 0.5).tolist() == list(range(10, 15))
 
 
+@pytest.mark.slow
 def test_a_detectors_box_persists_although_the_pose_is_never_sure():
     box = [80, 80, 120, 165]
     people = track(draw_spot(30) // 2, Doubtful(), detector=lambda image: [[*box, 1]])
@@ -107,6 +109,7 @@ def track_images(images, detector="mediapipe"):
     return find_tracks(ImageArray(list(images), 10.0), parse_video(None, detector=detector), "cpu")
 
 
+@pytest.mark.slow
 def test_a_man_upside_down_outranks_his_larger_photograph_and_a_small_one_is_a_spectator(
     downloads, monkeypatch
 ):

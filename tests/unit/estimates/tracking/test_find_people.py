@@ -46,6 +46,7 @@ def video(tmp_path):
     return write
 
 
+@pytest.mark.slow
 def test_people_are_in_px_of_the_video_and_numbered_by_size(video, caplog):
     caplog.set_level("INFO")
     later = [None] * 9 + [(250, 120)] * 21
@@ -63,12 +64,14 @@ def test_people_are_in_px_of_the_video_and_numbered_by_size(video, caplog):
     assert re.search(r"person 2\D+21\D+21\D+9\D+29\b", caplog.text)
 
 
+@pytest.mark.slow
 def test_a_short_track_is_dropped(video):
     brief = [(250, 120) if n in (5, 6, 7) else None for n in range(30)]
     people = track_people(video(WALK, brief, fps=10), NETWORKS, frames=EVERY_FRAME)
     assert set(people.numbers) == {1}
 
 
+@pytest.mark.slow
 def test_the_only_track_is_kept_with_a_doubt_even_if_it_is_brief(video):
     shadow = [(160, 120, 255) if n < 4 else None for n in range(30)]
     people = track_people(video(shadow, fps=10), NETWORKS, frames=EVERY_FRAME)
@@ -83,6 +86,7 @@ class NeedsAFace(FakeMediaPipe):
         return super().detect(np.where(image > 245, image, 0) if is_detector else image)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("rate", "codec"), [(10, "ffv1"), (30, "libx264")])
 def test_somebody_who_is_found_late_is_tracked_backward(video, monkeypatch, rate, codec):
     """They enter in frame 45, and show their face from frame 100 on."""
@@ -97,6 +101,7 @@ def test_somebody_who_is_found_late_is_tracked_backward(video, monkeypatch, rate
     np.testing.assert_allclose(people.joints_2d[:, 23:25, 0].mean(1), people.frames, atol=1)
 
 
+@pytest.mark.slow
 def test_the_flow_at_the_joints_leads_from_the_earlier_frames_into_the_later_ones(
     tmp_path, monkeypatch
 ):
@@ -109,6 +114,7 @@ def test_the_flow_at_the_joints_leads_from_the_earlier_frames_into_the_later_one
     np.testing.assert_allclose(people.flow[:-3, :, 0, 0], [[2, 4, 6]] * 57, atol=0.2)
 
 
+@pytest.mark.slow
 def test_backward_tracking_ends_at_a_cut(tmp_path, monkeypatch):
     monkeypatch.setattr(frame_search, "_CENTRAL_ROI", (9, 10))
     images = np.zeros((30, SIZE[1], SIZE[0], 3), np.uint8)
@@ -117,11 +123,13 @@ def test_backward_tracking_ends_at_a_cut(tmp_path, monkeypatch):
     assert track_people(path, NeedsAFace(), frames=EVERY_FRAME, cuts=[15]).frames[0] == 15
 
 
+@pytest.mark.slow
 def test_somebody_in_the_middle_is_found_without_a_face(video):
     people = track_people(video([(150, 130, 235)] * 20, fps=10), NeedsAFace(), frames=EVERY_FRAME)
     assert people.frames.tolist() == list(range(20))
 
 
+@pytest.mark.slow
 def test_only_the_crop_is_searched(video):
     other = [(250, 120)] * 30
     people = track_people(video(WALK, other), NETWORKS, crop=(200, 0, 120, 240), frames=EVERY_FRAME)
@@ -129,12 +137,14 @@ def test_only_the_crop_is_searched(video):
     np.testing.assert_allclose(people.joints_2d[:, 23:25].mean(1), other, atol=1)
 
 
+@pytest.mark.slow
 def test_it_sees_square_pixels_and_answers_are_in_those_of_the_video(video):
     path = video(WALK, codec="libx264", options={"qp": "1"}, aspect=Fraction(2))
     people = track_people(path, NETWORKS, frames=EVERY_FRAME)
     np.testing.assert_allclose(people.joints_2d[:, 23:25].mean(1), WALK, atol=1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("rate", "searched"), [(10, range(3, 22, 6)), (30, range(3, 26, 2))])
 def test_people_are_of_the_frames_that_are_used(video, caplog, rate, searched):
     caplog.set_level("INFO")
@@ -158,6 +168,7 @@ def count_runs(path, **frames):
     return people, sum(call.args[1] is not None for call in run.call_args_list)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("px_per_frame", "rate", "n_runs"), [(3, 10, 27), (3, 30, 29), (0, 30, 11), (0, 5, 9)]
 )
@@ -179,6 +190,7 @@ def write_textured(path, x_positions, *, texture_follows=True):
     return write_video(path, images[..., None].repeat(3, -1), "ffv1", pixels="yuv444p", fps=30)
 
 
+@pytest.mark.slow
 def test_between_keyframes_the_joints_follow_the_flow(tmp_path):
     """The person sways, and is at the same place in all keyframes. Interpolation would miss it."""
     x_positions = [150] * 6 + [150, 153, 152] * 7 + [150]
@@ -192,6 +204,7 @@ def test_between_keyframes_the_joints_follow_the_flow(tmp_path):
     np.testing.assert_allclose(flow, np.c_[steps[:-1], steps[:-1] + steps[1:]], atol=0.1)
 
 
+@pytest.mark.slow
 def test_where_the_flow_fails_the_network_runs_on_the_frames_between(tmp_path):
     """The person jumps right after a keyframe, and the texture does not follow."""
     x_positions = [150] * 7 + [158] * 6
@@ -210,6 +223,7 @@ def write_visitors(path, *visits):
     return write_video(path, images, "ffv1", pixels="yuv444p", fps=10)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("second_colour", "n_people"), [((85, 0, 5), 1), ((0, 0, 90), 2)])
 def test_who_comes_back_in_the_same_clothes_is_the_same_person(tmp_path, second_colour, n_people):
     path = write_visitors(tmp_path / "a.mkv", (90, 0, 0), None, None, None, second_colour)
@@ -218,6 +232,7 @@ def test_who_comes_back_in_the_same_clothes_is_the_same_person(tmp_path, second_
     assert people.numbers.max() == n_people
 
 
+@pytest.mark.slow
 def test_somebody_who_is_away_for_most_of_the_time_gets_a_pose(tmp_path):
     path = write_visitors(tmp_path / "a.mkv", (90, 0, 0), None, None, None, (90, 0, 0))
     people = track_people(path, NETWORKS, frames=EVERY_FRAME)
@@ -240,6 +255,7 @@ def test_a_video_without_anybody_is_refused(video):
         track_people(video([None] * 3), NETWORKS, frames=EVERY_FRAME)
 
 
+@pytest.mark.slow
 def test_a_damaged_video_is_refused(video):
     path = video(WALK * 3)
     path.write_bytes(path.read_bytes()[:-2000])

@@ -54,6 +54,7 @@ def test_hidden_legs_do_not_lower_the_score_but_flat_heatmaps_and_a_tilt_do():
     assert list(map(weigh_tilt, np.array([[1.0, -9], [9, 0], [0, 9]]))) == [1, 0.9, 0.9]
 
 
+@pytest.mark.slow
 def test_a_small_sure_person_outranks_a_large_unsure_one(tmp_path, provenance):
     found = track((420, 5, [SURE] * 20), (240, 9, [UNSURE] * 20), (70, 9, [FALSE] * 20))
     write_people(tmp_path / "people.h5", {"tracks": found}, provenance)
@@ -63,6 +64,7 @@ def test_a_small_sure_person_outranks_a_large_unsure_one(tmp_path, provenance):
         np.testing.assert_allclose(people.select_person(number).scores, [score] * 20, atol=0.01)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("scores", "n_frames"),
     [
@@ -79,17 +81,20 @@ def test_the_score_starts_and_ends_a_track(scores, n_frames):
     assert track((240, 6, scores)).frames.tolist() == list(range(n_frames))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("score", "is_sure"), [(UNSURE, True), (FALSE, False)])
 def test_whom_a_users_detector_finds_stays(score, is_sure):
     people = track((240, 6, [score] * 30), detector=lambda image: [[220, 70, 260, 175, 1]])
     assert people.numbers.tolist() == [1] * 30 and (not people.unsure) == is_sure
 
 
+@pytest.mark.slow
 def test_an_unsure_track_is_not_linked_to_a_sure_person_with_the_same_colours():
     people = track((240, 6, [SURE] * 20 + [0] * 15 + [UNSURE] * 20))
     assert people.numbers.tolist() == [1] * 20 + [2] * 20 and list(people.unsure) == [2]
 
 
+@pytest.mark.slow
 def test_an_unsure_track_does_not_displace_the_only_clear_person_who_is_brief():
     assert track((100, 6, [SURE] * 3 + [0] * 17), (300, 9, [UNSURE] * 20)).count == 2
 
@@ -154,6 +159,7 @@ def list_doubted(caplog):
     return re.findall(r"person \d+", "\n".join(m for m in caplog.messages if "unsure" in m))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("estimator", ["mediapipe", IN_BOXES])
 def test_a_warning_names_an_unsure_person_if_they_are_used(video, estimator, caplog):
     assert flowpose.video_poses(video, fps=10, people=1, estimator=estimator)[1].sure
@@ -170,6 +176,7 @@ def test_an_unsure_pose_is_named_although_another_tool_gives_the_keypoints(video
     assert list_doubted(caplog) == ["person 1"]
 
 
+@pytest.mark.slow
 def test_the_api_and_the_exports_have_the_score(video, tmp_path):
     person, expected = flowpose.video_poses(video, fps=10)[2], [UNSURE] * 5 + [0] + [UNSURE] * 6
     for name in "pose.npz", "pose.csv", "pose.coco.json":

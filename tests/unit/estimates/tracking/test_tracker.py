@@ -61,6 +61,7 @@ def test_a_person_who_stands_still_does_not_zigzag():
     np.testing.assert_allclose([person.joints_3d[15:17, 2] for person in people], 0.025, atol=1e-3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("offset_px", [0, 30])
 def test_people_who_cross_keep_their_track_ids(run_tracker, offset_px):
     """The one in front hides the other, whose landmarks would switch to the wrong person."""
@@ -78,6 +79,7 @@ def test_people_who_cross_keep_their_track_ids(run_tracker, offset_px):
     assert 25 <= len(pairs) < 50 and centres[-1].keys() == {near, far}
 
 
+@pytest.mark.slow
 def test_a_lost_track_continues_after_a_short_gap_but_not_after_a_long_one(run_tracker):
     here, nobody = [(300, 240, NEAR)], []
     centres = run_tracker([here] * 10 + [nobody] * 20 + [here] * 10 + [nobody] * 40 + [here] * 10)
@@ -91,6 +93,7 @@ def test_a_track_goes_on_if_the_light_changes(run_tracker):
     assert [list(people) for people in centres] == [[0]] * 20
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("n_frames", "track_id"), [(3, 0), (40, 1)])
 def test_a_track_goes_on_after_a_flash_that_hides_everything(run_tracker, n_frames, track_id):
     here = [[(300, 240, NEAR)]] * 10
@@ -115,6 +118,7 @@ def test_a_person_whom_the_detector_misses_is_found_again_after_a_gap():
     assert [list(tracker.update(frame)) for frame in (0 * image, 0 * image, image)] == [[], [], [0]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("motion", "is_searched"), [(0.0, False), (0.001, True)])
 def test_only_people_who_are_known_to_rest_are_an_audience(
     run_tracker, monkeypatch, motion, is_searched
@@ -132,6 +136,7 @@ def test_only_people_who_are_known_to_rest_are_an_audience(
     assert len(centres[-1]) == 3 and (search.call_count > 1) == is_searched
 
 
+@pytest.mark.slow
 def test_only_tiles_in_which_something_new_moves_are_searched_again():
     networks = FakeMediaPipe()
     networks.detect = Mock(wraps=networks.detect)

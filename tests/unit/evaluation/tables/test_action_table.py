@@ -26,6 +26,7 @@ def paths(write_study, tmp_path):
     return paths
 
 
+@pytest.mark.slow
 def test_means_are_over_frames_and_over_activities(paths):
     row = pd.read_csv(paths[0]).loc[0, "Eating":"high"]
     walking, over_frames = (10 * 4 + 30 * 8) / 40, (10 * 4 + 30 * 8 + 10 * 1 + 10 * 4) / 60
@@ -33,6 +34,7 @@ def test_means_are_over_frames_and_over_activities(paths):
     assert row.tolist() == pytest.approx([4, 1, walking, over_frames, 4, 4 - half, 4 + half], 1e-5)
 
 
+@pytest.mark.slow
 def test_each_main_metric_has_a_table_in_which_cells_may_be_empty(paths):
     pose, flow = parse_tables(paths[1].read_text())
     assert pose[0][:4] == ["method", "Eating", "Sitting", "Walking"]

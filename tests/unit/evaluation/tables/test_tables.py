@@ -74,6 +74,7 @@ def compare(change, metrics=("mpjpe_mm", "epe_px"), errors=ERRORS):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("others", "last"), [(["filter"], "filter"), ([], "drawn")])
 def test_the_main_table_has_controls_only_in_an_ablation(write_study, tabulate, others, last):
     rows = [*map(make_row, others), make_row("drawn", compared_with="guided")]
@@ -85,6 +86,7 @@ def test_the_main_table_has_controls_only_in_an_ablation(write_study, tabulate, 
     assert list(map(list, in_latex)) == table[1:]
 
 
+@pytest.mark.slow
 def test_the_main_table_has_units_and_the_control_for_the_epe_at_the_joints(write_study, tabulate):
     rows = [make_row("filter"), make_row("drawn", compared_with="guided")]
     others = [(row, {"epe_px": ERRORS}) for row in rows]
@@ -93,6 +95,7 @@ def test_the_main_table_has_units_and_the_control_for_the_epe_at_the_joints(writ
     assert "|unit|(mm)|(px)|" in result.main.replace(" ", "")
 
 
+@pytest.mark.slow
 def test_the_main_table_has_an_own_variant_and_its_difference(write_study):
     variants = [
         (
@@ -110,6 +113,7 @@ def test_the_main_table_has_an_own_variant_and_its_difference(write_study):
     assert row[:2] == ["controlled steps", "guided"] and row[2].startswith("+6.0")
 
 
+@pytest.mark.slow
 def test_table_csv_begins_with_the_names_and_the_means_that_the_terminal_prints(
     write_study, tabulate
 ):
@@ -126,6 +130,7 @@ def test_table_csv_begins_with_the_names_and_the_means_that_the_terminal_prints(
     assert table.filter(like="bone").empty and "bone_sd_mm" in result.table
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("label", "finetunings", "is_said"),
     [
@@ -144,6 +149,7 @@ def test_a_sentence_says_why_two_cycles_have_the_same_pose(
     assert ("second cycle" in result.prose) == is_said
 
 
+@pytest.mark.slow
 def test_the_order_of_the_files_does_not_matter(write_study, tabulate, rng):
     study, files = write_study(make_two_factors())
     ordered, shuffled = tabulate(study, files), tabulate(study, list(rng.permutation(files)))
@@ -163,6 +169,7 @@ def test_a_file_is_read_once_even_if_two_rows_share_it(write_study, tabulate, mo
     assert sorted(read) == files and result.summary["mpjpe_mm"].tolist() == [40, 34, 34]
 
 
+@pytest.mark.slow
 def test_a_study_of_two_factors_has_the_right_labels(write_study, tabulate):
     result = tabulate(*write_study(make_two_factors()))
     means, differences = parse_tables(result.md)
@@ -212,6 +219,7 @@ def test_the_rows_of_a_sweep_differ_in_nothing_else(write_study, changes, is_swe
     assert study.find_sweeps() == (["flow.iterations"] if is_swept else [])
 
 
+@pytest.mark.slow
 def test_the_intervals_are_scipys_over_the_sequences_with_values(write_study, tabulate, rng):
     before, change = rng.normal(100, 30, 7), np.append(np.nan, rng.normal(-3, 1, 6))
     row = tabulate(*write_study(compare(change, errors=before))).summary.loc["guided"]
@@ -224,6 +232,7 @@ def test_the_intervals_are_scipys_over_the_sequences_with_values(write_study, ta
         assert found == pytest.approx([mean, *test.confidence_interval(0.95)])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "cell"),
     [
@@ -241,6 +250,7 @@ def test_a_difference_has_its_sign_and_its_interval(write_study, tabulate, chang
     assert parse_tables(md.replace("−", "-"))[1][1] == ["guided", "its initial estimate", cell]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "cell"),
     [
@@ -265,6 +275,7 @@ def test_latex_marks_nothing_without_an_interval(write_study, tabulate):
     assert "arrow" not in tex and "needs 3 sequences" in tex
 
 
+@pytest.mark.slow
 def test_a_control_without_flow_is_compared_with_the_row_that_it_names(write_study, tabulate):
     control = make_row("control", "guided"), {"mpjpe_mm": ERRORS - 2}
     means, differences = parse_tables(tabulate(*write_study([*compare(-6), control])).md)
@@ -322,6 +333,7 @@ def test_columns_over_different_sequences_state_their_numbers(write_study, tabul
     assert pd.read_csv(result.means)["n_sequences"].tolist() == [3, 3]
 
 
+@pytest.mark.slow
 def test_a_row_that_lacks_the_hard_sequence_does_not_win(write_study, tabulate):
     metrics = ["mpjpe_mm", "epe_px", "epe_reference"]
     results = compare([1, 1, np.nan], [*metrics, "mpjpe_reference"])
@@ -337,6 +349,7 @@ def test_a_row_that_lacks_the_hard_sequence_does_not_win(write_study, tabulate):
     assert " 2 sequences" in result.prose and result.prose.count("95 %") == 1
 
 
+@pytest.mark.slow
 def test_as_many_but_other_sequences_are_not_comparable(write_study, tabulate):
     results = [
         (make_row(INITIAL), {"mpjpe_mm": [np.nan, 20, 90]}),
@@ -349,6 +362,7 @@ def test_as_many_but_other_sequences_are_not_comparable(write_study, tabulate):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hard", [np.s_[:, -1], np.s_[:5]], ids=["head", "frames"])
 def test_a_row_gains_nothing_by_lacking_joints_or_frames(write_study, tabulate, hard):
     before = np.full((10, 14), 10.0)
@@ -378,6 +392,7 @@ def test_scores_of_other_frames_are_refused(write_study, provenance):
         read_means(study, files)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("asked", "ran", "column", "terms"),
     [
@@ -411,6 +426,7 @@ def test_the_tables_say_which_precision_ran(
     assert " ." not in result.prose
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("crop_flow", "expected"),
     [
@@ -435,6 +451,7 @@ def test_the_caption_names_the_iterations(write_study, tabulate, provenance, cro
     assert expected in result.prose and expected in " ".join(result.main.split())
 
 
+@pytest.mark.slow
 def test_the_authors_means_are_over_all_frames(write_study, tabulate):
     metrics = ["mpjpe_mm", "epe_px", "epe_reference"]
     results = compare(-3, metrics)
@@ -450,12 +467,14 @@ def test_the_authors_means_are_over_all_frames(write_study, tabulate):
     assert " 120 frames" in result.prose and " 14 joints" in result.prose
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("rate_hz", "text"), [(12.5, "12.5"), (29.97, "30"), (0.4, "0.4")])
 def test_the_caption_states_the_frame_rate(write_study, tabulate, rate_hz, text):
     result = tabulate(*write_study(compare(-3, ["mpjpe_mm"]), fields={"rate_hz": rate_hz}))
     assert f" {text} Hz" in result.prose
 
 
+@pytest.mark.slow
 def test_the_csv_has_all_metrics_with_values_and_markdown_fits_a_terminal(write_study, tabulate):
     names = [metric.name for metric in METRICS]
     results = compare([-1, -2, -4], names)
@@ -539,6 +558,7 @@ def test_every_table_names_the_changed_presets(write_study, tabulate):
     assert pd.read_csv(tables.means)["changes"].fillna("").tolist() == ["", change]
 
 
+@pytest.mark.slow
 def test_columns_of_different_sequences_say_so(write_study, tabulate):
     errors = {"mpjpe_mm": [1, 2, np.nan], "pa_mpjpe_mm": [1, 2, np.nan], "epe_px": [np.nan, 2, 3]}
     tables = tabulate(*write_study([(make_row(INITIAL), errors), (make_row("filter"), errors)]))
@@ -559,6 +579,7 @@ def test_the_caption_names_the_joints_of_each_metric(write_study, tabulate):
     assert re.search(r"is scored at 4 to 14 joints \(nose, pinkies, feet, .*right eye\)", prose)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mode", ["fast", "exact"])
 def test_seeds_are_one_row_and_an_interval_counts_the_sequences(write_study, tabulate, mode):
     rows, runs = make_sweep(mode)
@@ -584,6 +605,7 @@ def test_seeds_are_one_row_and_an_interval_counts_the_sequences(write_study, tab
         read_means(replace(study, methods=rows), files[:9] + files[12:])
 
 
+@pytest.mark.slow
 def test_a_doubt_about_one_seed_marks_that_seed_and_its_row(write_study, tabulate, provenance):
     rows, runs = make_sweep()
     study, files = write_study(runs)

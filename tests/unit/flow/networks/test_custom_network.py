@@ -154,6 +154,7 @@ def test_a_module_without_weights_estimates_but_is_not_trained():
         train(module)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("keys", "adapts"),
     [

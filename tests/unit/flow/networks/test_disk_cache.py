@@ -54,6 +54,7 @@ def test_two_long_sequences_at_the_same_time_do_not_delete_each_others_frames(fo
     assert [count_hits(cache, range(30)) for cache in caches] == [5, 5]
 
 
+@pytest.mark.slow
 def test_the_limit_holds_for_processes_that_write_at_the_same_time(folder):
     caches, context = (
         [FolderCache(folder, name) for name in "abcd"],

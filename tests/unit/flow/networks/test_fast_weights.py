@@ -50,6 +50,7 @@ def keys(trained, tmp_path_factory):
     return {"model": "raft_small", "weights": str(path), "iterations": 1}
 
 
+@pytest.mark.slow
 def test_the_mark_survives_loading_and_saving_and_torchvision_ignores_it(keys, tmp_path):
     raft_small().load_state_dict(torch.load(keys["weights"]), strict=True)
     raft = steps.load_raft(keys["weights"], "raft_small")
@@ -76,6 +77,7 @@ def test_saving_leads_back_to_the_original_checkpoint(downloads, tmp_path, caplo
     assert not is_marked(path) and "fast mode" not in caplog.text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("build", "finetuning"),
     [
@@ -91,6 +93,7 @@ def test_other_trainings_leave_no_mark(clip, flows, build, finetuning):
     )
 
 
+@pytest.mark.slow
 def test_every_flow_from_scratch_is_refused(clip, flows, trained, keys, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     touch("a.mp4")
@@ -112,6 +115,7 @@ def test_every_flow_from_scratch_is_refused(clip, flows, trained, keys, tmp_path
     assert "own" in read_dataset(config | {"methods": methods, "trust_inputs": True}).flows
 
 
+@pytest.mark.slow
 def test_later_cycles_take_the_weights_and_trust_overrides_the_refusal(clip, flows, trained, keys):
     later = steps.estimate_finetuned_flow(clip, trained, flows, **CHEAP)
     assert is_marked(steps.finetune(clip, clip.pose, trained, later, **CHEAP))
@@ -135,6 +139,7 @@ def test_the_mark_does_not_rename_a_checkpoint():
     assert compute_fingerprint(*inputs, FlowSettings(), FinetuningSettings()) == before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "save", [steps.save_raft, lambda x, path: torch.save(x.state_dict(), path)]
 )

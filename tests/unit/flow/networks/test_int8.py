@@ -35,6 +35,8 @@ from flowpose.paper.finetune import finetune
 from flowpose.paper.training.checkpoints import TrainingOptions
 from flowpose.settings import FinetuningSettings, FlowSettings
 
+pytestmark = pytest.mark.slow
+
 SCRIPTS = Path(__file__).parents[4] / "workflow" / "scripts"
 SMALL = FlowSettings(model="raft_small", iterations=3, precision="int8")
 
@@ -77,9 +79,7 @@ def test_all_estimators_share_one_core_of_openvino(weights, int8):
 
 # The networks were traced with images of 192 x 192 px. The second size needs padding to 128 px.
 # The third has so many cells that their number is not fixed in OpenVINO.
-@pytest.mark.parametrize(
-    "shape", [(136, 250), (70, 131), pytest.param((480, 560), marks=pytest.mark.slow)]
-)
+@pytest.mark.parametrize("shape", [(136, 250), (70, 131), (480, 560)])
 def test_int8_is_near_float32_for_frames_of_any_size(weights, int8, shape):
     frames = make_scene(2, shape).frames
     name, rounded = estimate(frames, weights, int8)
@@ -89,7 +89,6 @@ def test_int8_is_near_float32_for_frames_of_any_size(weights, int8, shape):
     assert 0 < np.abs(rounded - floats).mean() < 0.1 * np.abs(floats).mean()
 
 
-@pytest.mark.slow
 def test_a_file_and_two_threads_give_the_same_flows(weights, int8, tmp_path):
     write_int8_raft(tmp_path / "int8.zip", int8)
     assert read_int8_raft(tmp_path / "int8.zip") == int8
@@ -134,7 +133,6 @@ def run_cycle(weights, cache, scene):
         yield [result.flow for result in results]
 
 
-@pytest.mark.slow
 def test_a_cycle_encodes_each_frame_once_in_int8_and_the_cache_changes_nothing(
     weights, int8, tmp_path, monkeypatch
 ):

@@ -199,6 +199,7 @@ def assert_same_gradients(actual, expected):
         assert (gradient - expected_gradient).norm() <= 1e-10 * expected_gradient.norm() + noise
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", MODELS)
 def test_every_weight_has_the_gradient_of_torchvision(in_float64, monkeypatch, device, size):
     """Pooling drops a row and a column of the 17 x 19 cells, and the last chunk is short."""
@@ -244,6 +245,7 @@ def test_bfloat16_is_near_float32(frames, device):
     assert 0 < np.abs(fast - exact).mean() < 0.02 * np.abs(exact).mean()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("height", "width", "pad"),
     [(131, 138, (3, 3, 2, 3)), (40, 136, (0, 0, 44, 44))],
@@ -267,6 +269,7 @@ def frames(rng):
     return rng.integers(0, 255, (3, 128, 128, 3), np.uint8)
 
 
+@pytest.mark.slow
 def test_flow_is_estimated_for_every_pair_in_order(frames, device):
     model = random_model("raft_small", device)
     flows = list(estimate_flows(model, frames, iterations=2))
@@ -279,6 +282,7 @@ def test_flow_is_estimated_for_every_pair_in_order(frames, device):
         np.testing.assert_allclose(flow, expected.permute(1, 2, 0), atol=1e-4)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("train_mode", "batches"), [(False, 0), (True, 2)])
 def test_the_paper_mode_lets_batch_norm_learn_only_in_training(frames, device, train_mode, batches):
     model = random_model("raft_large", device)
@@ -297,6 +301,7 @@ def test_frames_become_images_from_minus_one_to_one():
     torch.testing.assert_close(image[0, :, 0, 1], torch.tensor([1.0, -1.0, -0.6]))
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not torch.backends.cuda.is_built(), reason="this PyTorch has no CUDA to fake")
 @pytest.mark.parametrize("precision", ["float32", "bfloat16"])
 def test_flow_is_computed_on_the_device_of_the_model(monkeypatch, precision):
@@ -333,6 +338,7 @@ def test_the_flow_comes_with_its_forward_backward_error(frames, device):
     np.testing.assert_allclose(fb_errors[0], expected, rtol=0.02, atol=0.02)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("two_threads")
 def test_flows_of_pairs_at_the_same_time_agree_with_those_one_after_the_other(frames):
     model = random_model("raft_large", "cpu")
@@ -353,6 +359,7 @@ def test_only_pairs_of_small_frames_are_computed_at_the_same_time(side, is_paral
     assert torch.get_num_threads() == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("prefix", ["", "_orig_mod.", "model.", "net.flow._orig_mod.module."])
 def test_a_training_scripts_checkpoint_loads_from_inside_any_wrapper(saved, prefix):
     model = random_model("raft_small")

@@ -69,6 +69,7 @@ def decode_with_opencv(path):
         frames.append(frame[..., ::-1])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FORMATS)
 def test_pixels_are_those_of_opencv_and_times_those_of_the_camera(tmp_path, name):
     codec, settings = FORMATS[name]

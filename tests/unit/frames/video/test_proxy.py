@@ -20,6 +20,7 @@ def write(path, images=IMAGES):
     return write_video(path, images, "libx264", options=B_FRAMES | {"g": "10"})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["a.mp4", "a.mkv"])
 def test_the_check_of_the_end_and_all_small_images_share_one_decoding(tmp_path, monkeypatch, name):
     path, decoded = write(tmp_path / name), count_decodings(monkeypatch)
@@ -31,6 +32,7 @@ def test_the_check_of_the_end_and_all_small_images_share_one_decoding(tmp_path, 
     assert np.abs(np.array(images, int) - expected).mean((1, 2, 3)).max() < 5
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lack", ["room", "disk"])
 def test_the_images_are_the_same_without_a_stored_copy(tmp_path, monkeypatch, lack):
     path = write(tmp_path / "a.mp4")

@@ -15,6 +15,7 @@ PICTURE = np.random.default_rng(0).integers(0, 256, (32, 48, 3), np.uint8)
 IMAGES = np.array([np.roll(PICTURE, t, 1) // 2 + t // 4 for t in range(400)])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("suffix", "codec"), FORMATS.items())
 def test_a_late_part_has_the_same_images_and_costs_little(tmp_path, monkeypatch, suffix, codec):
     path = write_video(tmp_path / f"a.{suffix}", IMAGES, codec, options=B_FRAMES, fps=25)

@@ -134,6 +134,7 @@ def compare_with_initial_flow(scene, true_flows, estimator=DIS):
     return error[:, person].mean(1), error[:, beside].mean(1)
 
 
+@pytest.mark.slow
 def test_a_still_plain_wall_gets_no_halo():
     on_person, beside = compare_with_initial_flow(*make_walk(wall_contrast=0))
     assert beside[0] > 5 and beside[1] < 1
@@ -166,6 +167,7 @@ def test_a_wrong_pose_does_little_harm(fault, wall_contrast, estimator, monkeypa
         assert after <= before + allowed_px
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("device", ["cpu", "a GPU"])
 def test_the_threads_change_no_bit(scene, device):
     parallel, guide = DenseInverseSearch(threads=3), scene.make_guide()
@@ -182,6 +184,7 @@ def test_the_forward_backward_error_is_large_where_the_person_covers_the_backgro
     assert np.median(result.fb_error[covered]) == pytest.approx(np.hypot(*MOTION), rel=0.1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("shape", [(16, 16), (24, 400), (400, 24), (90, 70)])
 @pytest.mark.parametrize("grey", [0, 255])
 def test_blank_frames_of_any_shape_stay_at_rest(shape, grey):

@@ -80,6 +80,7 @@ def refine_doll(posture, *, holds):
     return Person(initial, refine_pose(initial, PoseSettings())), truth
 
 
+@pytest.mark.slow
 def test_the_limbs_of_a_wide_stance_are_straight_or_uncertain():
     pose, _ = refine_doll("wide stance", holds=True)
     flexion = pose.compute_angles(pose.joints_camera)["flexion"][:, LIMBS[:, 1]]
@@ -87,12 +88,14 @@ def test_the_limbs_of_a_wide_stance_are_straight_or_uncertain():
     assert flexion[is_certain].max() < 15 and is_certain.mean() >= 0.75
 
 
+@pytest.mark.slow
 def test_squats_from_the_front_keep_their_range():
     pose, truth = refine_doll("squat", holds=False)
     flexion = pose.compute_angles(pose.joints_camera)["flexion"][:, KNEES[0]]
     assert np.ptp(flexion) == pytest.approx(np.ptp(flexion_of(truth)[:, 0, 0]), abs=15)
 
 
+@pytest.mark.slow
 def test_an_angle_that_this_view_does_not_show_is_given_but_marked():
     """This doll's straight knee is bent by the network."""
     pose, _ = refine_doll("warrior", holds=True)
@@ -103,6 +106,7 @@ def test_an_angle_that_this_view_does_not_show_is_given_but_marked():
     assert not changed(pose, is_lifted=False).find_uncertain_angles()["flexion"].any()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("posture", "flexion"), [("hands at the shoulders", 145), ("curl", 120)])
 def test_folded_elbows_from_the_front_are_right_or_marked(posture, flexion):
     """With the elbows forward, the picture does not show whether a forearm leads back."""

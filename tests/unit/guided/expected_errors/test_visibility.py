@@ -59,6 +59,7 @@ def test_a_joint_that_stays_far_from_its_keypoint_is_not_seen():
     assert find_unseen(joints, residual) == RIGHT_FOOT
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("usual", "peak", "is_seen"), [(0.3, 0.8, True), (0.3, 0.3, False), (0.1, 0.8, False)]
 )
@@ -189,6 +190,7 @@ def test_a_trunk_that_is_squeezed_into_the_picture_is_uncertain(y_m, score, is_c
         assert ("outside" in text, "animal" in text) == (is_cut_off, not is_cut_off)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("turn", "factor"), [(0, 1), (90, 1), (-90, 0.1), (180, 1)])
 def test_a_face_that_is_seen_from_behind_has_a_low_score(turn, factor):
     """The puppet faces to the right. A turn of 90 degrees makes it face the camera."""

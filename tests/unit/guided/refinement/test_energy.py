@@ -107,6 +107,7 @@ def test_gradient_is_that_of_the_energy(energy, perturbed, rng):
     assert (gradient * direction).sum() == pytest.approx((ahead - behind) / 2e-6, rel=1e-5)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("damping", [0, 0.5])
 def test_step_solves_the_equations_of_all_residuals(energy, perturbed, damping):
     state = energy.evaluate(perturbed, Rotation.identity())

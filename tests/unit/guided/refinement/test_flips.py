@@ -69,6 +69,7 @@ def test_the_hips_cannot_turn_round_without_the_shoulders(degrees, is_possible):
     assert (is_flipped[twist > 70] != is_possible).all() and not is_flipped[twist < 40].any()
 
 
+@pytest.mark.slow
 def test_a_flip_at_the_bottom_of_a_squat_does_not_double_the_range_of_the_hips():
     pose = filmed(blend(SQUATS, SQUATS * [1, 1, -1], 2.8, 3.3), TIME)
     flexion = pose.compute_angles(pose.joints_camera)["flexion"][:, HIPS]

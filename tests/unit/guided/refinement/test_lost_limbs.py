@@ -66,6 +66,7 @@ def measure_peaks(person):
     return angles.reshape(2, STRIDE_FRAMES, 2).max(1).mean(0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("far_peak_deg", [NEAR_PEAK_DEG, 55], ids=["no limp", "limp"])
 def test_a_lost_leg_gets_its_own_peak_back(far_peak_deg):
     """The reference has the true keypoints. A limp of 35 degrees must stay."""
@@ -79,11 +80,13 @@ def test_a_lost_leg_gets_its_own_peak_back(far_peak_deg):
     assert person.seen.all()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("keys", [{"is_lost": False}, {"confidence": 0.9}])
 def test_keypoints_that_are_right_or_confident_are_not_carried(keys):
     assert not refine(make_clip(55, **keys)).carried.any()
 
 
+@pytest.mark.slow
 def test_a_wrong_angle_that_is_not_repaired_has_a_larger_expected_error():
     right, wrong = (refine(make_clip(90, is_lost=lost, confidence=0.9)) for lost in (False, True))
     assert not right.uncertain["left knee flexion"].any()
@@ -91,12 +94,14 @@ def test_a_wrong_angle_that_is_not_repaired_has_a_larger_expected_error():
     assert not wrong.uncertain["right elbow flexion"].any()
 
 
+@pytest.mark.slow
 def test_a_dense_flow_keeps_the_votes_of_the_sparse_one():
     clip = make_clip(90)
     pose = flowpose.refine_pose(clip, np.zeros((T - 1, *SIZE, 2), np.float32))
     np.testing.assert_array_equal(pose.repairs.carried.any(1), LOST)
 
 
+@pytest.mark.slow
 def test_the_votes_reach_a_studys_files_and_the_exports(tmp_path, provenance):
     clip, files = make_clip(90), (tmp_path / "pose_0.h5", tmp_path / "keypoints.h5")
     write_initial_estimate(*files, clip, provenance)
@@ -126,6 +131,7 @@ def vote(confidence, gap=()):
     return tracker.result(rows)["votes"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("scale", [1, 0.5])
 def test_votes_come_from_five_frames_away_in_both_directions(scale):
     """A vote goes six frames far, and a single one does not count. Any scale will do."""

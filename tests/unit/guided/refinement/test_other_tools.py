@@ -58,6 +58,7 @@ def test_an_error_of_one_side_in_some_frames_is_no_offset(scene):
     assert np.abs(refined.joints_camera - scene.joints)[22:33, 6, 1].mean() < 0.04
 
 
+@pytest.mark.slow
 def test_bad_frames_are_interpolated_and_marked(scene):
     estimate = scene.estimate()
     estimate.joints_3d[20:23] *= 0.3
@@ -78,6 +79,7 @@ def test_an_error_of_both_wrists_is_no_offset(body):
     assert errors[:, wrists].mean() < 0.075
 
 
+@pytest.mark.slow
 def test_rigid_bones_do_not_protect_a_joint_that_is_far_from_its_keypoint(body):
     """Both forearms are turned by 40 degrees in the picture. A stated error does protect them."""
     scene = film_joints(np.tile(body + [0, 0, 4], (T, 1, 1)), np.arange(T) / 10)
@@ -100,6 +102,7 @@ def test_keypoints_that_are_worse_than_the_pose_hardly_spoil_it(scene, rng):
     assert error < 0.02
 
 
+@pytest.mark.slow
 def test_the_smaller_the_stated_error_the_less_wrong_keypoints_move_a_pose(scene, rng):
     joints = scene.joints + 0.1 * gaussian_filter1d(rng.normal(0, 1, (T, 14, 3)), 5, axis=0)
     keypoints = Keypoints(scene.camera.project(joints), np.ones((T, 14)))
@@ -119,6 +122,7 @@ def test_the_inferred_error_grows_with_the_variation_of_the_bones(body, rng, sig
     assert infer_error_mm(joints) == pytest.approx(error_mm, abs=2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("sigma_m", "max_error_m"), [(0, 0.007), (0.01, 0.018), (0.04, 0.052)])
 def test_without_a_stated_error_a_good_pose_stays_good_and_a_poor_one_gains(
     scene, rng, sigma_m, max_error_m
@@ -133,6 +137,7 @@ def test_without_a_stated_error_a_good_pose_stays_good_and_a_poor_one_gains(
     assert scene.errors(scene.refined(estimate, keypoints))[0] < max_error_m
 
 
+@pytest.mark.slow
 def test_interpolated_frames_do_not_count_as_rigid_bones(scene, rng):
     """In most frames, the pose has been filled in with the first estimate."""
     estimate = scene.estimate(
@@ -143,12 +148,14 @@ def test_interpolated_frames_do_not_count_as_rigid_bones(scene, rng):
     np.testing.assert_array_equal(inferred.joints_camera, stated.joints_camera)
 
 
+@pytest.mark.slow
 def test_nothing_is_inferred_for_a_pose_that_is_lifted(scene):
     estimate = scene.estimate(needs_lifting=True)
     default, stated = (scene.refined(estimate, error_mm=error_mm) for error_mm in (None, 110))
     np.testing.assert_array_equal(default.joints_camera, stated.joints_camera)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("n_frames", [20, 500])
 def test_tilted_keypoints_do_not_tilt_a_good_pose_however_long_the_video_is(body, n_frames):
     scene = film_joints(np.tile(body + [0, 0, 4], (n_frames, 1, 1)), np.arange(n_frames) / 10)
@@ -158,6 +165,7 @@ def test_tilted_keypoints_do_not_tilt_a_good_pose_however_long_the_video_is(body
     assert scene.errors(pose)[0] < 0.3 * norm(tilted - body).mean()
 
 
+@pytest.mark.slow
 def test_the_network_corrects_a_lasting_error_of_the_depths_far_from_the_axis(rng):
     """Neither keypoints nor smoothing can see it, as the joints move along their rays."""
     joints, time = captured("07_01")

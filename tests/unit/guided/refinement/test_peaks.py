@@ -34,6 +34,7 @@ def measure_knee_ranges(joints):
     return np.ptp(np.degrees(np.arccos(np.vecdot(thighs, shanks))), axis=0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("yaw_deg", [0, 90])
 def test_an_exact_runner_keeps_the_range_of_the_knees(yaw_deg):
     joints, camera, time = film("run", yaw_deg)

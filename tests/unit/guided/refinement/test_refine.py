@@ -115,6 +115,7 @@ def test_noise_in_depth_falls_by_two_fifths(walk, rng):
     assert hips < 0.03
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [0.9, 1.1])
 def test_an_estimate_of_the_wrong_size_gets_the_persons(walk, size):
     """Without a height, the person stays too small, and is seen nearer to the camera."""
@@ -152,6 +153,7 @@ def scaled(walk, factor, shift, size):
     return replace(walk, camera=camera, size=size)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("factor", "shift", "size"),
     [(2, 0.5, (320, 240)), (1, [-30, -20], (100, 90))],
@@ -169,6 +171,7 @@ def test_other_frames_give_the_same_pose(walk, noise, factor, shift, size):
     np.testing.assert_allclose(other.joints_camera, one.joints_camera, atol=1e-5)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("grows", [False, True])
 @pytest.mark.usefixtures("unrounded")
 def test_frames_that_follow_the_person_give_the_same_pose(walk, noise, rng, grows):
@@ -193,6 +196,7 @@ def drifting(scene, noise):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("frames", "tolerance_m"),
     [(range(96), 0.006), ([*range(0, 30, 3), *range(30, 60, 10), *range(60, 96, 5)], 0.015)],
@@ -224,6 +228,7 @@ def test_the_flow_makes_joints_move_as_it_does(walk, rng):
     assert error(flow=JointFlow(walk.pixels, error=1.5)) > 1.5 * error()
 
 
+@pytest.mark.slow
 def test_flow_with_a_large_fb_error_is_ignored(walk, noise):
     """Of a joint in one pair of frames, or of all."""
     estimate = walk.estimate(lambda joints: joints + noise)
@@ -242,6 +247,7 @@ def test_flow_with_a_large_fb_error_is_ignored(walk, noise):
         assert np.abs(unweighted.joints_camera - one.joints_camera).max() > 1e-4
 
 
+@pytest.mark.slow
 def test_flow_is_ignored_at_joints_that_were_not_detected(walk, noise):
     """Something may be in front of them, in the first or in the second frame of a pair."""
     estimate, keypoints = walk.estimate(lambda joints: joints + noise), walk.keypoints
@@ -341,6 +347,7 @@ def noisy_keypoints(walk, rng):
     return Keypoints(walk.pixels + rng.normal(0, 0.5, (T, 14, 2)), rng.uniform(0.3, 1, (T, 14)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("groups", [EVERYTHING, LEGS, SHINS, ARMS])
 def test_swapped_keypoints_are_swapped_back(walk, noise, noisy_keypoints, groups):
     """With their confidences."""
@@ -359,6 +366,7 @@ def test_swapped_keypoints_are_swapped_back(walk, noise, noisy_keypoints, groups
     assert distance(without, expected) > 0.003
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("groups", [EVERYTHING, LEGS, SHINS, ARMS])
 def test_swapped_poses_are_swapped_back_and_count_less(walk, noise, noisy_keypoints, groups):
     """As little as the pose in frames without an estimate, which is interpolated."""
@@ -371,6 +379,7 @@ def test_swapped_poses_are_swapped_back_and_count_less(walk, noise, noisy_keypoi
     assert distance(walk.refined(estimate, noisy_keypoints, **UNPLANTED), expected) > 1e-4
 
 
+@pytest.mark.slow
 def test_errors_of_unreliable_frames_are_reduced_more(walk):
     def error(missing=(), outlier_px=0.0, confidence=1.0):
         """Of the depth of the wrist in a frame in which the estimate is wrong by 10 cm, m."""
@@ -401,6 +410,7 @@ def test_outliers_are_ignored(walk, noise):
     assert np.linalg.norm(one.joints_2d[9, WRIST] - walk.pixels[9, WRIST]) < 1
 
 
+@pytest.mark.slow
 def test_confidence_is_from_a_twentieth_to_1(walk, noise):
     """A keypoint with a very low confidence still tells more than none."""
     estimate = walk.estimate(lambda joints: joints + noise)
@@ -413,6 +423,7 @@ def test_confidence_is_from_a_twentieth_to_1(walk, noise):
     assert distance(poses[1], poses[2]) > 0.001
 
 
+@pytest.mark.slow
 def test_poses_of_crops_are_rotated(walk):
     """The man walks from the left border to the right one, where crops are seen from aside."""
     scene = film_joints(walk.joints + np.linspace(-1, 1.3, T)[:, None, None] * [1, 0, 0], walk.time)
@@ -509,6 +520,7 @@ def test_flows_of_too_few_frames_are_refused(walk, name):
         walk.refined(walk.estimate(), **{name: too_short[name]})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", EnergySettings.model_fields)
 def test_every_sigma_of_the_energy_changes_the_pose(walk, noise, name):
     estimate = walk.estimate(lambda joints: joints + noise)
@@ -517,6 +529,7 @@ def test_every_sigma_of_the_energy_changes_the_pose(walk, noise, name):
     assert distance(walk.refined(estimate, repair=False, **changed), default) > 1e-7
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("clip", "lost"), [("07_01", 1.5), ("09_01", 7)], ids=["walk", "run"])
 def test_exact_steps_keep_the_range_of_the_knees(clip, lost):
     """With a cutoff of 4 Hz, the runner would lose 17 degrees: the knee straightens briefly."""
@@ -529,6 +542,7 @@ def test_exact_steps_keep_the_range_of_the_knees(clip, lost):
     np.testing.assert_allclose(np.ptp(result, 0), np.ptp(true, 0), atol=lost)
 
 
+@pytest.mark.slow
 def test_jumps_toward_the_camera_are_not_smoothed_away():
     """If the distance were smoothed alike everywhere, the hips would be more than 90 mm off."""
     joints, time = (values[:200] for values in captured("01_01"))
@@ -537,6 +551,7 @@ def test_jumps_toward_the_camera_are_not_smoothed_away():
     assert scene.errors(refined)[1] < 0.075
 
 
+@pytest.mark.slow
 def test_the_lifting_network_can_be_left_out(walk, monkeypatch):
     unlifted = walk.estimate(needs_lifting=True)
     # The equalised joints must not count as those of another tool.

@@ -79,6 +79,7 @@ def refine(needs_lifting: bool) -> Pose:
     return scene.refined(given, keypoints, flow, fb_errors=fb_errors, height=HEIGHT)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("needs_lifting", [False, True])
 def test_all_faults_are_found_and_no_others(needs_lifting):
     repairs = refine(needs_lifting).repairs
@@ -86,6 +87,7 @@ def test_all_faults_are_found_and_no_others(needs_lifting):
     assert np.argwhere(repairs.outliers).tolist() == ([] if needs_lifting else [list(OUTLIER)])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("needs_lifting", "fraction"), [(False, 0.5), (True, 0.75)])
 def test_the_error_falls(needs_lifting, fraction):
     """Lifting moves the joints to where they are in people, and this man is a doll."""

@@ -86,6 +86,7 @@ def test_a_sequence_without_faults_is_left_as_it_is(body):
     assert repairs.summary() == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("where", ["both", "keypoints", "pose"])
 def test_swaps_are_found(body, where):
     """In three frames and in one."""
@@ -111,6 +112,7 @@ def test_swaps_are_found(body, where):
     assert true_positives >= 0.95 * total
 
 
+@pytest.mark.slow
 def test_a_frame_that_mixes_both_sides_does_not_hide_a_swap(body):
     """As MediaPipe does at the end of one: here, in frame 14, joints are between both sides."""
     for seed in range(6):
@@ -140,6 +142,7 @@ def test_a_joint_that_was_never_detected_does_not_matter(body):
     np.testing.assert_array_equal(repairs.keypoints_swapped, fault)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("gap", [1, 2])
 def test_sides_are_followed_past_frames_in_which_nobody_was_found(body, gap):
     """In some of these scenes limbs lie on one another there, and nothing tells them apart."""
@@ -157,6 +160,7 @@ def test_sides_are_followed_past_frames_in_which_nobody_was_found(body, gap):
     assert n_correct >= 8
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("groups", [LEGS, ARMS])
 def test_halves_of_a_body_belong_together(body, groups):
     """After so many frames in which nobody was found, only the trunk tells."""
@@ -174,6 +178,7 @@ def test_halves_of_a_body_belong_together(body, groups):
             np.testing.assert_array_equal(differ[~missing], fault.any(1)[~missing])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("gap", "followed"), [(2, True), (3, False)])
 def test_a_person_may_turn_while_nobody_sees_them(body, gap, followed):
     """After a short gap, the flow shows that sides are swapped. After a long one, it cannot."""
@@ -201,6 +206,7 @@ def test_of_two_consistent_labellings_the_one_of_most_frames_is_right(body, grou
         np.testing.assert_array_equal(repairs.pose_swapped, fault)
 
 
+@pytest.mark.slow
 def test_outliers_are_found_and_no_other_keypoints(body):
     fault, n_found = np.zeros((T, 14), bool), 0
     fault[6, METRO_14.index["r_wrist"]] = fault[[14, 15], METRO_14.index["l_ankle"]] = True

@@ -21,6 +21,7 @@ def pan():
     return film, film.refine(film.background())
 
 
+@pytest.mark.slow
 def test_a_tripod_changes_no_bit_even_if_the_background_is_hidden_or_blank():
     film = Film(PASSING)
     expected = film.refine(None).joints_camera
@@ -37,6 +38,7 @@ def test_a_pan_gives_the_path_and_the_focal_length(pan):
     assert np.abs(pose.joints_2d - film.pixels).mean() < 1
 
 
+@pytest.mark.slow
 def test_a_pan_may_be_wider_than_a_right_angle_and_may_be_blurred_for_a_moment(caplog):
     near = walk([-2.2, 0, 1.3])
     film = Film(near, follow(near), focal=500.0)
@@ -61,6 +63,7 @@ def test_files_keep_the_camera_and_feet_project_into_the_moving_image(pan, tmp_p
     np.testing.assert_allclose(pose.px_per_m, film.estimate.px_per_m, rtol=0.03)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "camera",
     [
@@ -78,6 +81,7 @@ def test_a_camera_that_travels_or_zooms_is_named_and_not_taken_for_a_pan(camera,
     assert np.degrees(error.magnitude()) < 3 and estimate.focal_length_px is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("unknown", [slice(0), slice(None)], ids=["hand-held", "blank"])
 def test_a_treadmill_stays_in_place(unknown):
     joints = PASSING - ALONGSIDE[:, None]

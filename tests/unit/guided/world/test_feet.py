@@ -80,6 +80,7 @@ def record_walk():
     return joints @ (np.array([[x, 0, -z], [0, np.hypot(x, z), 0], [z, 0, x]]) / np.hypot(x, z))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("view", VIEWS)
 @pytest.mark.parametrize("activity", ["walking", "running"])
 def test_resting_heels_and_toes_are_found_and_moving_ones_are_not(activity, view):
@@ -162,6 +163,7 @@ def raise_heels(n_frames, hold=0):
     return joints
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("view", VIEWS)
 @pytest.mark.parametrize(("n_frames", "hold"), [(60, 0), (240, 0), (60, 60)])
 def test_the_planting_keeps_a_heel_raise(view, n_frames, hold):
@@ -190,6 +192,7 @@ def test_nothing_rests_where_it_is_not_measured():
     assert found[:59, 16:].all() and not found[59:].any() and not found[:, 14:16].any()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("view", VIEWS)
 @pytest.mark.parametrize("window", [600, 100])
 def test_planted_feet_rest_on_the_ground_with_rigid_legs(rng, monkeypatch, view, window):
@@ -218,6 +221,7 @@ def test_a_real_foot_still_rolls_and_no_knee_pops(rng):
     assert measure_roll(planted) == pytest.approx(measure_roll(walk), rel=0.1)
 
 
+@pytest.mark.slow
 def test_stairs_and_jumps_keep_their_height(rng):
     stairs = stepping((0.28, 0.28), way=(1, 0.6, 0))[0]
     jump = STANDING + np.maximum(0.3 - 4.9 * (np.arange(90) / FPS - 1.5) ** 2, 0)[:, None, None] * [
@@ -240,6 +244,7 @@ def test_guessed_feet_do_not_set_the_ground():
     assert pose.camera_to_world[1, 3] == pytest.approx(1, abs=0.05)
 
 
+@pytest.mark.slow
 def test_feet_that_rest_in_the_air_do_not_set_the_floor():
     """On parallel bars, the legs swing, and are then held level."""
     angle = np.r_[0.5 * np.sin(np.linspace(0, 4 * np.pi, 30)), np.linspace(0, 1.5, 15), [1.5] * 90]
@@ -251,6 +256,7 @@ def test_feet_that_rest_in_the_air_do_not_set_the_floor():
     assert plant(joints)[..., 1].min() == pytest.approx(0, abs=0.1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("low", [0.1, 0.6])
 def test_an_estimate_that_falls_apart_keeps_the_last_good_distance(low):
     """At the end, the confidence falls, and the person seems to shoot away to twice as far."""
@@ -275,6 +281,7 @@ def test_only_an_impossible_speed_overrules_a_sure_trunk(end, kept_end):
     np.testing.assert_allclose(kept[-1], kept_end * pose.root_translation[-1], atol=0.01)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("lean_deg", "is_marked"), [(0, False), (25, True)])
 @pytest.mark.parametrize(
     ("axis", "view", "way"), [("z", "side", "forward"), ("x", "front", "right")]
@@ -303,6 +310,7 @@ def refine(world, view, **settings):
     return initial, refine_pose(initial, PoseSettings(**settings))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("view", "tolerance"), [("side", 0.02), ("front", 0.1)])
 def test_a_walk_toward_the_camera_keeps_its_length(view, tolerance):
     """A foot that swings along the line of sight hardly moves in the image, but does not rest."""
@@ -312,6 +320,7 @@ def test_a_walk_toward_the_camera_keeps_its_length(view, tolerance):
     assert norm(found[-1] - found[0]) == pytest.approx(norm(true[-1] - true[0]), rel=tolerance)
 
 
+@pytest.mark.slow
 def test_the_files_have_the_contacts_and_a_setting_turns_the_planting_off(rng, tmp_path):
     noisy, speeds, residuals = wobble(WALK, rng), {}, {}
     for plants in True, False:

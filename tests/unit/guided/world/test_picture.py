@@ -27,6 +27,7 @@ def measure_misfit(initial, pose):
     return norm(projected - initial.keypoints.detected_joints()) / initial.pose.px_per_m[:, None]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("speed", SLOWED_BY)
 @pytest.mark.parametrize(
     "step", [pytest.param(12, id="some"), pytest.param(1, id="all", marks=pytest.mark.release)]
@@ -43,6 +44,7 @@ def test_recorded_motions_stay_on_their_keypoints(speed, step):
         assert misfit.max() < 1.5 * NOISE_M
 
 
+@pytest.mark.slow
 def test_a_floor_that_moves_in_the_picture_does_not_move_the_person():
     """At the end, the camera rises by 0.5 m, so that the person seems to sink into the floor."""
     joints = np.tile(WALK[0], (300, 1, 1))
@@ -51,6 +53,7 @@ def test_a_floor_that_moves_in_the_picture_does_not_move_the_person():
     assert measure_misfit(initial, refine_pose(initial, PoseSettings())).max() < NOISE_M
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("unseen", ["l_hip", "l_hip r_hip", "l_hip l_knee l_ankle l_shoulder neck"])
 def test_a_person_without_both_hips_stays_on_the_keypoints_and_on_the_floor(unseen):
     initial = film(WALK, 0)[0]

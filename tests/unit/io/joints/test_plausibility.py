@@ -151,6 +151,7 @@ def test_a_child_in_metres_gives_no_warning(moving, joints_2d, caplog):
     assert not caplog.text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("camera", "step"), [("cam01", 1), ("cam02", 6), ("cam02", 20), ("cam03", 6), ("cam04", 20)]
 )

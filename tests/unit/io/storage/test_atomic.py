@@ -39,6 +39,7 @@ def flip_byte(path, offset):
     path.write_bytes(content)
 
 
+@pytest.mark.slow
 @settings(suppress_health_check=[HealthCheck.function_scoped_fixture], max_examples=25)
 @given(
     arrays.arrays(

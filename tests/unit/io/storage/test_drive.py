@@ -44,6 +44,7 @@ def drive(web):
     return web
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", [QUOTA, NOTICE, status(429), cut(9)])
 def test_a_failure_is_repeated_after_a_pause(drive, tmp_path, files_under, pauses, fault):
     drive.faults = {LISTING + ROOT: [status(500), NOTICE], FILE + TWO: [fault] * 5}
@@ -53,6 +54,7 @@ def test_a_failure_is_repeated_after_a_pause(drive, tmp_path, files_under, pause
     assert pauses == [5, 15, 5, 15, 45, 120, 300]
 
 
+@pytest.mark.slow
 def test_sixty_files_arrive_although_drive_throttles_after_every_third(drive, tmp_path, pauses):
     ids = [f"{n:033}" for n in range(60)]
     links = "".join(LINK.format(id_, id_) for id_ in ids)

@@ -28,6 +28,7 @@ def flows(rng):
     return rng.normal(0, 20, (*SHAPE, 2)).astype(np.float32)
 
 
+@pytest.mark.slow
 @settings(suppress_health_check=[HealthCheck.function_scoped_fixture], max_examples=30)
 @given(arrays.arrays(np.float32, (*SHAPE, 2), elements=st.floats(-255, 255, width=32)))
 def test_flow_is_kept_to_half_a_128th_of_a_pixel(tmp_path, provenance, flows):
@@ -37,6 +38,7 @@ def test_flow_is_kept_to_half_a_128th_of_a_pixel(tmp_path, provenance, flows):
     assert (units == 1 / 128).all()
 
 
+@pytest.mark.slow
 @settings(suppress_health_check=[HealthCheck.function_scoped_fixture], max_examples=30)
 @given(st.floats(1, 20000))
 @example(32767 / 128)

@@ -88,6 +88,7 @@ def read_flows():
     return read_files("flow.h5", "flo/*", "denseflow/*")
 
 
+@pytest.mark.slow
 def test_the_frames_and_the_ground_truth_open(version):
     header, stored = read_header("study/frames.h5"), read_with_h5py("study/frames.h5")
     assert header.video.size == (128, 144) and header.index.tolist() == [0, 1, 2, 3]
@@ -103,6 +104,7 @@ def test_the_frames_and_the_ground_truth_open(version):
     assert len(flows) == 3 and np.allclose(flows, [2 * header.crop.scale[0], 0])
 
 
+@pytest.mark.slow
 def test_the_people_and_their_poses_open(version):
     for path in "study/people.h5", CLIP / "tracks.h5":
         people = read_people(path)
@@ -127,6 +129,7 @@ def test_the_people_and_their_poses_open(version):
     assert not pose.has_given_height and not pose.has_doubtful_slope
 
 
+@pytest.mark.slow
 def test_the_flows_and_the_scores_open(version):
     for path in "study/flows/toy/flow_0.h5", PAPER / "flow_1.h5", CLIP / "flow.h5":
         stored = read_with_h5py(path)
@@ -164,6 +167,7 @@ def test_the_weights_and_the_checkpoints_open(version):
     torch.testing.assert_close(trainer.adam.state[model.bias]["exp_avg"], torch.full((2,), 0.4))
 
 
+@pytest.mark.slow
 def test_a_run_keeps_the_exported_flows_and_writes_every_array_of_pose_npz_again(version):
     old, flows = dict(np.load(CLIP / "people/1/pose.npz", allow_pickle=False)), read_flows()
     table = pd.read_csv(CLIP / "people/1/pose.csv")
@@ -190,6 +194,7 @@ def test_a_data_set_keeps_its_finished_clip(version, monkeypatch):
     assert read_files("[!.]*", "[!.]*/**/*") == files and len(files) >= 18
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["detector", "fps", "flow"])
 def test_a_changed_input_outdates_an_old_flow_until_it_is_changed_back(version, name):
     flows, settings = read_flows(), SETTINGS | {"exports": ["denseflow"], "page": False}
@@ -203,6 +208,7 @@ def test_a_changed_input_outdates_an_old_flow_until_it_is_changed_back(version, 
     assert read_flows() == flows
 
 
+@pytest.mark.slow
 def test_an_export_that_flowpose_can_no_longer_make_is_never_deleted(version):
     (entry := CLIP / ".flowpose/flo.json").rename(entry.with_name("rgb.json"))
     files = read_files("flo/*")

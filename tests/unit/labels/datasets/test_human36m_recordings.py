@@ -142,6 +142,7 @@ def test_the_authors_form_of_labels_is_read():
     assert "camera" in labels.remarks[0]
 
 
+@pytest.mark.slow
 @given(st.integers(0, 3), st.floats(0, 2), st.randoms(use_true_random=False))
 def test_labels_within_a_few_px_are_those_of_their_camera(tmp_path_factory, index, noise, random):
     rng = np.random.default_rng(random.randrange(2**32))

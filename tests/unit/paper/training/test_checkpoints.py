@@ -69,6 +69,7 @@ def raft_with_batch_norm():
     return model
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mode", "build", "batch_norm"),
     [
@@ -76,7 +77,7 @@ def raft_with_batch_norm():
         ("exact", OneConvolution, "train"),
         pytest.param("fast", raft_large, "train", marks=pytest.mark.release),
         pytest.param("exact", raft_large, "train", marks=pytest.mark.release),
-        pytest.param("exact", raft_with_batch_norm, "train", marks=pytest.mark.slow),
+        ("exact", raft_with_batch_norm, "train"),
     ],
 )
 def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path, device, mode, build, batch_norm):
@@ -262,6 +263,7 @@ def checkpoint_path(tmp_path):
     return file.path
 
 
+@pytest.mark.slow
 def test_a_damaged_checkpoint_is_never_resumed(checkpoint_path, caplog):
     """A truncated file or a flipped bit either changes nothing, or is rejected and logged."""
     whole = checkpoint_path.read_bytes()

@@ -59,6 +59,7 @@ def estimate(model):
     return np.stack([flow for flow, _ in estimate_flow(SCENE.frames, estimator)])
 
 
+@pytest.mark.slow
 def test_the_network_starts_from_the_motion_of_the_pose(model):
     """A flow head of zeros changes nothing. The old flow is 10 px wrong on the person."""
     for parameter in model.update_block.flow_head.parameters():
@@ -116,6 +117,7 @@ def test_raft_has_its_own_learning_rate(model):
     assert bias.abs().tolist() == pytest.approx([2.5e-4] * 2, rel=1e-3)
 
 
+@pytest.mark.slow
 def test_the_fast_mode_changes_neither_the_encoders_nor_batch_norm(device):
     """The large RAFT's context encoder has BatchNorm."""
     torch.manual_seed(0)
@@ -143,6 +145,7 @@ def test_the_fast_mode_encodes_each_frame_once_and_its_memory_does_not_grow(mode
     assert peaks[2] - peaks[1] < 1e6
 
 
+@pytest.mark.slow
 def test_the_result_is_an_ordinary_checkpoint(model, device, tmp_path):
     before = estimate(model)
     run_finetuning(model, 1)
@@ -152,6 +155,7 @@ def test_the_result_is_an_ordinary_checkpoint(model, device, tmp_path):
     assert np.abs(flows - before).mean() > 0.01
 
 
+@pytest.mark.slow
 def test_frames_may_be_smaller_than_raft_accepts(model):
     assert np.isfinite(run_finetuning(model, 1, scene=make_scene(3, (70, 150)))).all()
 
@@ -210,6 +214,7 @@ def test_the_limit_may_end_an_epoch_early(tmp_path):
         assert row.loss == pytest.approx(expected, rel=1e-5)
 
 
+@pytest.mark.slow
 def test_in_bfloat16_the_correlation_and_the_positions_stay_in_float32(model, monkeypatch):
     types, raft = set(), RaftNetwork(model, 5, "bfloat16")
 
@@ -250,6 +255,7 @@ def test_the_loss_is_in_the_bar_and_in_a_file_that_grows(tmp_path):
     np.testing.assert_allclose(table["loss"], losses, rtol=1e-5)
 
 
+@pytest.mark.slow
 def test_only_one_thread_reads_ahead(model, two_threads):
     """Threads of torch's own for it would cost as much as all of the speed gained."""
     process, counted = psutil.Process(), []

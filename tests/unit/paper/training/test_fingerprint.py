@@ -161,6 +161,7 @@ def test_what_a_training_does_not_read_does_not_count():
     assert len(names) == len(biases) == 1
 
 
+@pytest.mark.slow
 def test_the_stage_and_the_network_import_all_code_that_a_training_runs(tmp_path):
     """Only their imports can count as its code. The settings are there with their values."""
     settings, called = FinetuningSettings(epochs=1), set()

@@ -46,6 +46,7 @@ def test_the_seed_shuffles_only_the_fast_mode():
     assert order(mode="exact", seed=1) == list(range(9))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("draw", DRAWS.values(), ids=DRAWS)
 def test_a_network_draws_by_the_seed_also_after_an_interruption(draw):
     saved = []

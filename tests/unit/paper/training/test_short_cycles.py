@@ -88,6 +88,7 @@ def test_a_flow_is_continued_only_near_the_person_but_raft_sees_more():
     np.testing.assert_array_equal(flow[~near], 5)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("inference", "mode", "expected_px"),
     [("fast", "fast", [1, -2, 5]), ("fast", "exact", [0, 0, 0]), ("exact", "fast", [0, 0, 0])],
@@ -206,6 +207,7 @@ def test_other_encoders_do_not_take_these_frames(model, tmp_path, change):
     assert torch.equal(encode(cache), expected) and not torch.equal(earlier, expected)
 
 
+@pytest.mark.slow
 def test_a_new_sequence_takes_the_place_of_an_old_one(model, tmp_path, monkeypatch):
     """The encodings of a sequence have 1.2 MB."""
     monkeypatch.setattr(disk_cache, "MAX_CACHE_BYTES", 1.5e6)
