@@ -1,10 +1,13 @@
-# The quick checks. .ci/run has the slow ones, too.
+# The quick checks for each change, and the release tests once a week. .ci/run has the slow tests.
 name: CI
 
 on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 3 * * 1"
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -41,3 +44,22 @@ jobs:
       - run: python -m pytest --noconftest --basetemp results/tests -o pythonpath= tests/windows
         env:
           FLOWPOSE_WINDOWS: "1"
+
+  # The tests with the mark `release`. SLURM and the browsers are installed from Debian, as root.
+  release:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [test-variants, test-conda, test-slurm, test-browser]
+    runs-on: ubuntu-24.04
+    container: python:3.14-bookworm
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+      # One test installs flowpose from this checkout, which belongs to another user.
+      - run: git config --global --add safe.directory '*'
+      - uses: mamba-org/setup-micromamba@v2
+        if: matrix.target == 'test-conda'
+      - run: make .venv/dev DEVICE=cpu
+      - run: make ${{ matrix.target }} ONE_RUN=

@@ -91,6 +91,7 @@ def test_all_environments_have_the_same_python():
     project = tomllib.loads((ENVS.parent / "pyproject.toml").read_text())["project"]
     assert project["requires-python"].startswith(f">={version},")
     assert f"FROM python:{version}-" in CONTAINER
+    assert f"container: python:{version}-" in (ENVS.parent / ".github/workflows/ci.yml").read_text()
     pins = {yaml.safe_load(path.read_text())["dependencies"][0] for path in ENVS.glob("*.yaml")}
     assert pins == {f"python={version}"}
 
