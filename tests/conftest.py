@@ -31,6 +31,7 @@ if os.environ.get("FLOWPOSE_SHAPES"):
     install_import_hook("flowpose", "shapes.checked")
 
 from flowpose._utils.allocator import keep_freed_memory
+from flowpose._utils.loading import keep_networks
 from flowpose._utils.shutdown import skip_last_collection
 from flowpose.io.storage.download import fetch
 from flowpose.io.storage.manifest import unpack_download, write_manifest
@@ -151,3 +152,10 @@ def provenance():
 def forget_command():
     """A test that has read the Snakefile must not change the advice in later messages."""
     os.environ.pop("FLOWPOSE_COMMAND", None)
+
+
+@pytest.fixture(autouse=True)
+def forget_networks():
+    """A test that runs a worker's code must not leave its networks to later tests."""
+    yield
+    keep_networks(None)

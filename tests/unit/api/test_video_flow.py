@@ -257,8 +257,5 @@ def test_a_preview_keeps_a_noisy_wall_still_and_finds_a_thing_that_moves(rng):
 def test_a_worker_shares_one_estimator_between_the_flow_and_its_preview():
     preview = DIS.model_copy(update={"crop_area_px": 20_000, "fusion": "preview"})
     keep_networks("a worker")
-    try:
-        with load_estimator(DIS, None, "cpu") as one, load_estimator(preview, None, "cpu") as other:
-            assert one is other
-    finally:
-        keep_networks(None)
+    with load_estimator(DIS, None, "cpu") as one, load_estimator(preview, None, "cpu") as other:
+        assert one is other
