@@ -49,6 +49,13 @@ SETTINGS = {
 }
 
 
+@pytest.fixture(autouse=True)
+def default_precision():
+    """PyTorch's older switches go back to "ieee", which later tests would inherit."""
+    yield
+    BACKENDS.cuda.matmul.fp32_precision = BACKENDS.mkldnn.matmul.fp32_precision = "none"
+
+
 @pytest.fixture(scope="module")
 def clip():
     joints, frames = JOINTS[:3], draw_frames()[:3]
