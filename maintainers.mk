@@ -21,15 +21,15 @@ RENDERED := data/scenes/whirl/joints.npz
 test: .venv/dev
 	$(if $(ALL),$(WITH_ALL_TOOLS)) $(BIN)/python -m pytest $(PARALLEL) $(if $(ALL),$(OF_CI),$(QUICK))
 
-# Run the same tests, and write tests/durations.csv.
+# Run the tests of ALL=1, and write tests/durations.csv.
 durations: .venv/dev
 	$(WITH_ALL_TOOLS) $(BIN)/python -m pytest $(PARALLEL) $(OF_CI) --record-durations
 
-# The same tests, while every call of the library checks its types and the shapes of its arrays.
+# The quick tests, while every call of the library checks its types and the shapes of its arrays.
 test-shapes: .venv/dev
 	FLOWPOSE_SHAPES=1 $(BIN)/python -m pytest $(PARALLEL) $(QUICK)
 
-# Runs of the workflow, what they repeat after a change, and the large RAFT.
+# The slower tests of the library, the runs of the workflow, and what they repeat after a change.
 test-slow: .venv/dev
 	$(BIN)/python -m pytest $(PARALLEL) -m "slow and not release and not histories and not footage"
 
