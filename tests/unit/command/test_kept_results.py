@@ -508,7 +508,7 @@ def test_no_clip_changes_while_another_run_has_it_or_gathers_it(project, held):
         with Path(held, ".flowpose/lock").open("w") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             run = pool.submit(extract_video, "clips/golf/a.mkv", "out/golf/a", {"page": False})
-            wait([run], timeout=1)
+            wait([run], timeout=2)
             assert not Path("out/golf/a/shots.csv").exists()
         assert len(run.result()) == 2
 
